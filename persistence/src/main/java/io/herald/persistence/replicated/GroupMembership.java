@@ -83,7 +83,7 @@ record GroupMembership(
     KeySpace keys = identity.map().keys().at(leadership.shards());
     List<String> all = new ArrayList<>();
     Map<Integer, ReplicaStateMachine> local = new HashMap<>();
-    for (int number : IntStream.range(0, keys.groups()).filter(keys::hasMessages).toArray()) {
+    for (int number : IntStream.range(0, keys.groups()).filter(KeySpace::hasMessages).toArray()) {
       LocalReplica group = groups.get(number);
       Optional<ReplicaStateMachine> own = group.machine().filter(any -> group.isWhole());
       if (own.isPresent()) {

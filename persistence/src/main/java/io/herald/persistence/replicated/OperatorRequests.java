@@ -233,7 +233,7 @@ record OperatorRequests(
       groups.add(
           new RecoveryReport.Group(
               restart.group(),
-              recovery.map().keys().hasMessages(restart.group()),
+              KeySpace.hasMessages(restart.group()),
               node.toString(),
               restart.source(),
               List.of(topics),

@@ -945,7 +945,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   List<Backup.Part> parts(List<String> topics) throws IOException {
     KeySpace keys = identity.map().keys().at(leadership.shards());
     List<Backup.Part> parts = new ArrayList<>();
-    for (int number : IntStream.range(0, keys.groups()).filter(keys::hasMessages).toArray()) {
+    for (int number : IntStream.range(0, keys.groups()).filter(KeySpace::hasMessages).toArray()) {
       LocalReplica group = groups.get(number);
       if (group.isWhole()) {
         parts.add(group.backupPart(topics, keys.groups()));

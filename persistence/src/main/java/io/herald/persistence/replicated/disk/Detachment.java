@@ -8,6 +8,7 @@ import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.persistence.replicated.raft.GroupKeys;
@@ -232,7 +233,7 @@ public final class Detachment {
     List<Integer> absent = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
       int holder = own.covering(group).orElse(group);
-      if (identity.map().keys().hasMessages(group)
+      if (KeySpace.hasMessages(group)
           && !own.founds(holder)
           && Files.notExists(files(holder))
           && ids.stream().noneMatch(id -> own.owns(holder, id))) {
@@ -247,9 +248,7 @@ public final class Detachment {
     DiskIdentity own = identity.current();
     List<Integer> groups = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
-      if (own.keysFor(group).hasMessages(group)
-          && own.covering(group).isEmpty()
-          && !absent.contains(group)) {
+      if (KeySpace.hasMessages(group) && own.covering(group).isEmpty() && !absent.contains(group)) {
         if (!acceptsDamage && !own.founds(group) && !own.recovering().contains(group)) {
           checkIsComplete(own, group);
         }

@@ -214,7 +214,7 @@ public final class DiskMonitor implements PeerDisks {
           known.stream()
               .filter(
                   each ->
-                      keys.hasMessages(each.number())
+                      KeySpace.hasMessages(each.number())
                           && (each.machine().isPresent() || !each.isElsewhere()))
               .toList();
       var level = new Level("", space.freeBytes(), reserveBytes);

@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -45,9 +44,6 @@ public record DiskIdentity(
     Set<Integer> recovering,
     Optional<Set<Endpoint>> contactedBy) {
   private static final String FILE = "membership.json";
-
-  /** Has neither a map nor claims. Without it, versions that cannot split groups fail to start. */
-  private static final String LEGACY_FILE = "identity.json";
 
   /**
    * A cluster's bootstrap configuration.
@@ -97,24 +93,13 @@ public record DiskIdentity(
   }
 
   public static DiskIdentity read(Path directory) throws IOException {
-    boolean isLegacy =
-        Files.notExists(directory.resolve(FILE)) && Files.exists(directory.resolve(LEGACY_FILE));
-    byte[] content = Files.readAllBytes(directory.resolve(isLegacy ? LEGACY_FILE : FILE));
-    DiskIdentity stored = Json.read(ByteBuffer.wrap(content), DiskIdentity.class);
-    if (!isLegacy) {
-      return stored;
-    }
-    // Any group may have data here. The node releases those in which it is not a member.
-    return stored
-        .cluster
-        .map(found -> stored.in(found, any -> true).bootstrappingNothing())
-        .orElse(of(stored.self, stored.changeBytesMax));
+    byte[] content = Files.readAllBytes(directory.resolve(FILE));
+    return Json.read(ByteBuffer.wrap(content), DiskIdentity.class);
   }
 
   public void write(Path directory) throws IOException {
     PrivateDirectory.replace(directory.resolve(FILE), Json.write(this));
     PrivateDirectory.sync(directory);
-    Files.deleteIfExists(directory.resolve(LEGACY_FILE));
   }
 
   /** The directory of this node's replica of each group, in group order; it may not exist. */
@@ -128,14 +113,10 @@ public record DiskIdentity(
 
   /** Returns a copy that belongs to the given cluster, and bootstraps the groups that it founds. */
   public DiskIdentity in(Cluster found) {
-    return in(found, group -> group.founders().contains(self));
-  }
-
-  private DiskIdentity in(Cluster found, Predicate<ClusterMap.Group> isClaimed) {
     ClusterMap initial = found.initialMap();
     Map<Integer, Claim> founded =
         initial.groups().stream()
-            .filter(isClaimed)
+            .filter(group -> group.founders().contains(self))
             .collect(
                 Collectors.toUnmodifiableMap(
                     ClusterMap.Group::number, group -> new Claim(group.id(), found.parts(), true)));

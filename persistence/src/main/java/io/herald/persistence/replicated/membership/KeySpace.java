@@ -11,13 +11,12 @@ import java.util.stream.IntStream;
  *
  * <pre>
  * groups  group 0   1        2        3        4        5        6
- *   3     0 mod 3   1 mod 3  2 mod 3                                 (earlier versions)
  *   4     metadata  1 mod 3  2 mod 3  0 mod 3
  *   5     metadata  1 mod 3  2 mod 3  0 mod 6  3 mod 6
  *   7     metadata  1 mod 6  2 mod 6  0 mod 6  3 mod 6  4 mod 6  5 mod 6
  * </pre>
  *
- * @param initialGroups the number of groups at bootstrap; at least 3
+ * @param initialGroups the number of groups at bootstrap; at least 4
  * @param groups their current number, including the metadata group
  */
 public record KeySpace(int initialGroups, int groups) {
@@ -36,8 +35,8 @@ public record KeySpace(int initialGroups, int groups) {
     return new KeySpace(initialGroups, count);
   }
 
-  public boolean hasMessages(int group) {
-    return group != METADATA || groups == MODULUS_MIN;
+  public static boolean hasMessages(int group) {
+    return group != METADATA;
   }
 
   /** The group of a persistence ID. */
@@ -47,9 +46,6 @@ public record KeySpace(int initialGroups, int groups) {
 
   /** The group of a {@link TopicOrPartition#shardHash}. */
   public int groupOf(int hash) {
-    if (hasMessages(METADATA)) {
-      return Math.floorMod(hash, MODULUS_MIN);
-    }
     int modulus = modulusFor(groups - 1);
     int remainder = Math.floorMod(hash, modulus);
     return number(remainder < groups - 1 ? remainder : remainder - modulus / 2);
@@ -60,7 +56,7 @@ public record KeySpace(int initialGroups, int groups) {
     if (child < initialGroups) {
       return OptionalInt.empty();
     }
-    return OptionalInt.of(child == MODULUS_MIN ? METADATA : at(child).groupOf(child - 1));
+    return OptionalInt.of(at(child).groupOf(child - 1));
   }
 
   /** The group that splits next. */
@@ -85,7 +81,7 @@ public record KeySpace(int initialGroups, int groups) {
   }
 
   private int initialModulus() {
-    return Math.max(MODULUS_MIN, initialGroups - 1);
+    return initialGroups - 1;
   }
 
   private int modulusFor(int dataGroups) {

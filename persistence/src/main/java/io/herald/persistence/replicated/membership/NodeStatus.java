@@ -4,7 +4,6 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -39,10 +38,6 @@ public record NodeStatus(
     Set<Integer> quarantined,
     Activity activity,
     Optional<Set<Endpoint>> contactedBy) {
-  /** Rejects the status of a version that cannot split groups, which then counts as silent. */
-  public NodeStatus {
-    Objects.requireNonNull(claims, "the node runs an earlier version");
-  }
 
   /**
    * What a node knows only while it is running.

@@ -151,7 +151,7 @@ public final class Placement {
                   new Assignment.Node(
                       status.self(), status.zone(), keepsState ? known.state() : NodeState.ACTIVE));
             });
-    // Members that have been silent since the bootstrap or an upgrade.
+    // Members that have been silent since the bootstrap.
     survey
         .groups()
         .filter(group -> isLed(group) && map.assignment().of(group).isEmpty())
@@ -187,8 +187,8 @@ public final class Placement {
     counts.merge(node, -weight(group), Integer::sum);
   }
 
-  private int weight(int group) {
-    return map.keys().hasMessages(group) ? 1 : 0;
+  private static int weight(int group) {
+    return KeySpace.hasMessages(group) ? 1 : 0;
   }
 
   private int count(Endpoint node) {

@@ -326,7 +326,7 @@ public final class Survey {
             .toList();
     return new ClusterLayout.Group(
         group,
-        map.keys().hasMessages(group),
+        KeySpace.hasMessages(group),
         leader.map(Endpoint::toString),
         replicas,
         bytes(group),

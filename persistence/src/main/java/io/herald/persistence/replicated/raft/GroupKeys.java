@@ -4,6 +4,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.replicated.membership.Claim;
+import io.herald.persistence.replicated.membership.KeySpace;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -36,7 +37,7 @@ public record GroupKeys(StoredIdentity identity, int group) implements Predicate
   }
 
   public boolean hasMessages() {
-    return identity.map().keys().hasMessages(group);
+    return KeySpace.hasMessages(group);
   }
 
   /** Fails unless the replica still has all keys that it had when there were this many groups. */

@@ -52,39 +52,39 @@ final class ClusterSimulation {
   /** Past or potential bugs. The simulation must find each of them. */
   enum Fault {
     /** Two empty nodes bootstrap a cluster without the third, which is only offline. */
-    BEGINS_WITHOUT_ALL(2),
+    BEGINS_WITHOUT_ALL(38),
     /** A node reports its status before checking its disk, as if the disk were empty. */
-    ANSWERS_TOO_EARLY(12),
+    ANSWERS_TOO_EARLY(29),
     /** A replica that was stopped during a catch-up counts as damaged. */
-    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(63),
+    AN_INTERRUPTED_CATCH_UP_IS_DAMAGE(94),
     /** Damage in one group takes all of a node's replicas out of their groups. */
-    DAMAGE_TAKES_THE_WHOLE_DISK(0),
+    DAMAGE_TAKES_THE_WHOLE_DISK(3),
     /** The Raft log is truncated at an unreadable entry, and the replica stays a member. */
-    DAMAGE_IS_CUT_OFF(0),
+    DAMAGE_IS_CUT_OFF(7),
     /** A disk that was restored from a backup resumes from the time of the backup. */
-    BACKUPS_COUNT(29),
+    BACKUPS_COUNT(40),
     /** A node leaves before a majority have agreed that it may. */
-    LEAVES_TOO_EARLY(0),
+    LEAVES_TOO_EARLY(2),
     /** A vote does not survive a crash. */
-    FORGETS_VOTES(1),
+    FORGETS_VOTES(2),
     /** Ratis without {@code VoteHandler}: no vote until a replica learns that it is a member. */
-    JOINING_REPLICAS_DO_NOT_VOTE(7),
+    JOINING_REPLICAS_DO_NOT_VOTE(18),
     /**
      * Ratis without {@code VoteHandler}: no vote for a candidate outside the voter's configuration.
      */
-    UNKNOWN_CANDIDATES_GET_NO_VOTE(124),
+    UNKNOWN_CANDIDATES_GET_NO_VOTE(259),
     /**
      * Actual Ratis behavior, which differs from the model: see "Known gaps" in docs/reliability.md.
      */
-    LEAVING_MEMBERS_DO_NOT_STAND(216),
+    LEAVING_MEMBERS_DO_NOT_STAND(625),
     /** A replica replays changes of keys that a split has passed to another group. */
-    APPLIES_FOREIGN_KEYS(74),
+    APPLIES_FOREIGN_KEYS(80),
     /** A node joins a group whose keys its replica of the parent still has. */
-    JOINS_WHILE_COVERED(37),
+    JOINS_WHILE_COVERED(52),
     /** A replica that has skipped a split through a snapshot bootstraps the child. */
-    FOUNDS_AFTER_A_SNAPSHOT(128),
+    FOUNDS_AFTER_A_SNAPSHOT(663),
     /** The store is not fsynced before a split. */
-    SPLITS_WITHOUT_SYNC(18),
+    SPLITS_WITHOUT_SYNC(33),
     /** A leader accepts writes while its split is being committed. */
     WRITES_DURING_A_SPLIT(0),
     /** A recovery does not record the lost disks as removed. */
@@ -92,25 +92,25 @@ final class ClusterSimulation {
     /** A group acknowledges writes while it has one member. */
     ACKNOWLEDGES_ALONE(0),
     /** A recovery believes the operator that a responding node is lost. */
-    RECOVERS_DESPITE_A_RESPONSE(33),
+    RECOVERS_DESPITE_A_RESPONSE(62),
     /** A recovery starts from the store without applying the rest of the Raft log. */
     RECOVERS_WITHOUT_THE_LOG(0),
     /** Nodes are replaced even if a third of them is silent. */
-    REPAIRS_DURING_AN_OUTAGE(2),
+    REPAIRS_DURING_AN_OUTAGE(28),
     /** A surplus member is removed without checking the replicas that stay. */
-    REMOVES_WITHOUT_CHECKING(0),
+    REMOVES_WITHOUT_CHECKING(7),
     /** A silent node is banned if the groups are merely presumed not to need it. */
-    BANS_BY_ESTIMATE(0),
+    BANS_BY_ESTIMATE(112),
     /** A recovery takes an empty replica for fully copied. */
-    RECOVERS_FROM_AN_EMPTY_REPLICA(83),
+    RECOVERS_FROM_AN_EMPTY_REPLICA(284),
     /** A removal counts a silent node among those that stay. */
     COUNTS_SILENT_NODES(4),
     /** Empty seeds bootstrap although a running cluster has contacted them. */
-    FORGETS_CONTACTS(6),
+    FORGETS_CONTACTS(51),
     /** A removal is polled by repeating it, for whichever disk has the address. */
-    REMOVES_BY_ADDRESS(16),
+    REMOVES_BY_ADDRESS(46),
     /** A shorter retention applies once the nodes that respond have it. */
-    SILENT_NODES_AGREE(16);
+    SILENT_NODES_AGREE(17);
 
     /** The first seed that exposed this fault at the time of writing. */
     final long seed;
@@ -131,7 +131,6 @@ final class ClusterSimulation {
 
   private final Set<Fault> faults;
   private final int zones;
-  private final boolean isUpgraded;
   private final Map<Endpoint, SimulatedNode> hosts = new LinkedHashMap<>(); // on the network
   private final List<SimulatedNode> lost = new ArrayList<>();
   private final Set<SimulatedNode> named = new HashSet<>(); // in a recovery or a removal
@@ -151,22 +150,18 @@ final class ClusterSimulation {
   private boolean changesSettings;
   private Duration acceptedRetention = Duration.ofDays(30); // the shortest that all have had
 
-  private ClusterSimulation(
-      Random random, Set<Fault> faults, int keys, int zones, boolean isUpgraded) {
+  private ClusterSimulation(Random random, Set<Fault> faults, int keys, int zones) {
     this.random = random;
     this.faults = faults;
     this.keys = keys;
     this.zones = zones;
-    this.isUpgraded = isUpgraded;
     this.checker = new SimulationChecker(keys);
   }
 
   /** Three to five nodes in up to three zones. */
   static ClusterSimulation small(long seed, Set<Fault> faults) {
     var random = new Random(new Random(seed).nextLong());
-    var cluster =
-        new ClusterSimulation(
-            random, faults, SMALL_KEYS, random.nextInt(1, 4), random.nextInt(3) == 0);
+    var cluster = new ClusterSimulation(random, faults, SMALL_KEYS, random.nextInt(1, 4));
     cluster.growTo(Math.max(3, random.nextInt(2, 6)));
     cluster.seedsMax = random.nextBoolean() ? 3 : NODES_MAX;
     cluster.changesSettings = random.nextInt(4) == 0;
@@ -174,9 +169,9 @@ final class ClusterSimulation {
     return cluster;
   }
 
-  /** Three nodes in three zones, with the three groups of an earlier version. */
+  /** Three nodes in three zones. */
   static ClusterSimulation large(long seed, int keys) {
-    var cluster = new ClusterSimulation(new Random(seed), Set.of(), keys, 3, true);
+    var cluster = new ClusterSimulation(new Random(seed), Set.of(), keys, 3);
     cluster.growTo(3);
     return cluster;
   }
@@ -308,10 +303,9 @@ final class ClusterSimulation {
         "a second cluster is bootstrapped",
         first.address);
     forgetCluster();
-    Cluster actual = isUpgraded ? new Cluster(cluster.id(), 3, cluster.founders(), 0) : cluster;
-    checker.onBootstrap(actual, first.disk.store);
-    clusterId = actual.id();
-    return actual;
+    checker.onBootstrap(cluster, first.disk.store);
+    clusterId = cluster.id();
+    return cluster;
   }
 
   private void forgetCluster() {

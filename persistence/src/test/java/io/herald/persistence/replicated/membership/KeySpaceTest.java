@@ -18,10 +18,9 @@ class KeySpaceTest {
   }
 
   @Test
-  void aClusterOfAnEarlierVersionKeepsItsMapping() {
+  void aLargerClusterStartsWithOneDataGroupForEachNode() {
     for (int hash :
         new int[] {Integer.MIN_VALUE, -7, -2, -1, 0, 1, 2, 3, 1234, Integer.MAX_VALUE}) {
-      assertThat(new KeySpace(3, 3).groupOf(hash)).isEqualTo(Math.floorMod(hash, 3));
       for (int nodes = 4; nodes < 10; nodes++) {
         assertThat(new KeySpace(1 + nodes, 1 + nodes).groupOf(hash))
             .isEqualTo(1 + Math.floorMod(hash, nodes));
@@ -29,10 +28,9 @@ class KeySpaceTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {3, 4})
-  void upgradedAndNewClustersOfThreeSplitAlike(int initial) {
-    var keys = new KeySpace(initial, 4);
+  @Test
+  void aClusterOfThreeSplitsInAFixedOrder() {
+    var keys = new KeySpace(4, 4);
     assertThat(groups(keys, 0, 6)).containsExactly(3, 1, 2, 3, 1, 2);
     assertThat(groups(keys.at(5), 0, 6)).containsExactly(3, 1, 2, 4, 1, 2);
     assertThat(groups(keys.at(7), -6, 0)).containsExactly(3, 1, 2, 4, 5, 6);
@@ -43,7 +41,7 @@ class KeySpaceTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {3, 4, 5, 6, 8})
+  @ValueSource(ints = {4, 5, 6, 8})
   void aSplitMovesKeysOnlyFromTheParentToTheChild(int initial) {
     for (int child = initial; child < 40; child++) {
       var before = new KeySpace(initial, child);
