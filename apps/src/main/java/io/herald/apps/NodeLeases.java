@@ -119,8 +119,7 @@ final class NodeLeases implements AutoCloseable {
   private String obstacle() {
     String nodes = leadership.nodes().stream().map(Endpoint::toString).collect(joining(", "));
     if (nodes.isEmpty()) {
-      return "waiting for a lease from Cassandra. Check that it accepts writes, and that no node"
-          + " of an earlier version still uses the keyspace";
+      return "waiting for a lease from Cassandra. Check that it accepts writes";
     }
     return ClusterView.noResponseFromSeeds(settings)
         .map(silence -> silence + ". Running nodes of the cluster: " + nodes)

@@ -4,7 +4,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
-import com.datastax.oss.driver.api.core.CqlSession;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TransferDamper;
@@ -44,20 +43,13 @@ class CassandraLeasesTest {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
   @Test
-  void shardsMoveBetweenNodesWithEpochsAboveThoseOfAnEarlierVersion() throws Exception {
+  void shardsMoveBetweenNodesWithIncreasingEpochs() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
     try (Node first = new Node(keyspace, FIRST);
         Node second = new Node(keyspace, SECOND)) {
-      long legacyEpoch = 2 * System.currentTimeMillis();
-      try (CqlSession session = CASSANDRA.process().session()) {
-        session.execute(
-            "INSERT INTO %s.ownerships (key, epoch, owner) VALUES ('topic|t', %d, '')"
-                .formatted(keyspace, legacyEpoch));
-      }
       first.start();
       Ownership one = first.awaitShard(0);
-      assertThat(one.epoch()).isGreaterThan(legacyEpoch);
 
       second.start();
       second.awaitShard(1);

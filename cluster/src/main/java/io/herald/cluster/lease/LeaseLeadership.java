@@ -304,20 +304,10 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /**
-   * Creates the map of a new or upgraded keyspace. Stored events may be stamped with the epochs of
-   * per-partition leases. Those started at the time in milliseconds, and some rows may be gone.
-   */
+  /** Epochs start at the time in milliseconds, so that they increase even if the map was lost. */
   private void createMap() {
-    if (!sessions.mayHaveLegacy()) {
-      long now = time.wallMillis();
-      request(
-          () ->
-              table
-                  .highestEpoch()
-                  .thenCompose(highest -> table.create(ShardMap.empty(Math.max(highest, now)))),
-          done -> poll());
-    }
+    ShardMap first = ShardMap.empty(time.wallMillis());
+    request(() -> table.create(first), done -> poll());
   }
 
   private ShardMap proposal() {

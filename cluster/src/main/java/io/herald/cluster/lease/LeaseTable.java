@@ -51,7 +51,4 @@ public interface LeaseTable {
 
   /** Stores a shard map if the stored one has the preceding version; returns whether it had. */
   CompletionStage<Boolean> replace(ShardMap next);
-
-  /** The highest epoch in any row, including those of earlier versions; 0 if there is no row. */
-  CompletionStage<Long> highestEpoch();
 }

@@ -51,7 +51,6 @@ final class Sessions {
   private boolean isClosed;
   private boolean isFailing;
   private boolean isChecking;
-  private boolean hasChecked;
   private long checkedAt;
 
   /** {@code changed} runs when a session has started or ended. */
@@ -80,11 +79,6 @@ final class Sessions {
     return Endpoint.parse(id.substring(0, id.indexOf('/')));
   }
 
-  /** Whether the session belongs to a version of Herald that had a lease for each partition. */
-  private static boolean isLegacy(String id) {
-    return id.split("/", -1).length != 3;
-  }
-
   /** This node's latest session, which may have ended; null before the first. Thread-safe. */
   Session own() {
     return own;
@@ -103,11 +97,6 @@ final class Sessions {
 
   boolean hasEnded(String id) {
     return ended.contains(id);
-  }
-
-  /** Whether a node of an earlier version may be running. It would not respect shard leases. */
-  boolean mayHaveLegacy() {
-    return !hasChecked || watches.keySet().stream().anyMatch(Sessions::isLegacy);
   }
 
   /**
@@ -259,9 +248,8 @@ final class Sessions {
           if (failure != null) {
             return;
           }
-          hasChecked = true;
           watches.keySet().retainAll(all.keySet());
-          all.forEach((id, renewals) -> watch(id, renewals, isLegacy(id) || isReachable.test(id)));
+          all.forEach((id, renewals) -> watch(id, renewals, isReachable.test(id)));
           listed.stream().filter(id -> !all.containsKey(id)).forEach(id -> end(id, NO_RENEWALS));
         });
   }
@@ -277,8 +265,7 @@ final class Sessions {
   }
 
   private Watch newWatch(String id) {
-    return new Watch(
-        isLegacy(id) ? lease : Duration.ofMillis(Long.parseLong(id.split("/", -1)[1])));
+    return new Watch(Duration.ofMillis(Long.parseLong(id.split("/", -1)[1])));
   }
 
   private void end(String id, long renewals) {

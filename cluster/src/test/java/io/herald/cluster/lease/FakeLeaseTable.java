@@ -23,7 +23,6 @@ final class FakeLeaseTable implements LeaseTable {
   private double troubles;
   private final Map<String, Long> sessions = new HashMap<>();
   private Optional<ShardMap> shards = Optional.empty();
-  private long legacyEpoch;
   private boolean isThrowing;
   private int proposals;
 
@@ -44,12 +43,6 @@ final class FakeLeaseTable implements LeaseTable {
 
   void stopFailing() {
     troubles = 0;
-  }
-
-  /** Adds what a killed node with per-partition leases has left behind. */
-  void addLegacy(String session, long epoch) {
-    sessions.put(session, 7L);
-    legacyEpoch = epoch;
   }
 
   int proposals() {
@@ -122,11 +115,6 @@ final class FakeLeaseTable implements LeaseTable {
     ShardMap parsed = ShardMap.parse(map.version(), map.format());
     assertThat(parsed).isEqualTo(map);
     return Optional.of(parsed);
-  }
-
-  @Override
-  public CompletionStage<Long> highestEpoch() {
-    return later(() -> legacyEpoch);
   }
 
   private <T> CompletionStage<T> later(Supplier<T> change) {

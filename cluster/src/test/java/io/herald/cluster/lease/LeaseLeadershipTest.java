@@ -389,17 +389,6 @@ class LeaseLeadershipTest {
     }
   }
 
-  @Test
-  void anUpgradeWaitsForOldSessionsAndExceedsOldEpochsThatAreAheadOfTheClock() {
-    long legacyEpoch = 2 * new FakeNode(world).wallMillis();
-    table.addLegacy("old-session", legacyEpoch);
-    Node node = start(0);
-    run(LEASE_NANOS);
-    assertThat(node.led).isEmpty();
-    run(LEASE_NANOS);
-    assertThat(node.led.values()).hasSize(SHARDS).allMatch(each -> each.epoch() > legacyEpoch);
-  }
-
   private void world(long newSeed, double troubles) {
     seed = newSeed;
     world = new LeaseWorld(new Random(seed));

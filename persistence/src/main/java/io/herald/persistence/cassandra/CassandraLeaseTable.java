@@ -15,16 +15,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.StreamSupport;
 
 /** The lease tables in Cassandra. Every change of a lease is a lightweight transaction. */
 public final class CassandraLeaseTable implements LeaseTable {
   private static final String RENEWALS = "renewals";
   private static final String EPOCH = "epoch";
 
-  /** The key of the leases. Earlier versions had a row for each topic and partition. */
+  /** The key of the leases. */
   private static final String SHARD_MAP = "shards";
 
   private static final String SETTINGS = "settings";
@@ -117,21 +115,6 @@ public final class CassandraLeaseTable implements LeaseTable {
             SHARD_MAP,
             next.version() - 1)
         .thenApply(AsyncResultSet::wasApplied);
-  }
-
-  @Override
-  public CompletionStage<Long> highestEpoch() {
-    return execute("SELECT epoch FROM " + ownerships).thenCompose(page -> highestEpoch(page, 0));
-  }
-
-  private static CompletionStage<Long> highestEpoch(AsyncResultSet page, long before) {
-    long highest =
-        StreamSupport.stream(page.currentPage().spliterator(), false)
-            .mapToLong(row -> row.getLong(EPOCH))
-            .reduce(before, Math::max);
-    return page.hasMorePages()
-        ? page.fetchNextPage().thenCompose(next -> highestEpoch(next, highest))
-        : CompletableFuture.completedFuture(highest);
   }
 
   /** The settings that the nodes have agreed on, without any node's own. Blocks. */
