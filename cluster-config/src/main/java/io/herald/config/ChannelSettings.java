@@ -14,8 +14,7 @@ import java.util.regex.Pattern;
  *
  * @param unusedSince when the channel lost its last consumer, or the epoch if it has a consumer or
  *     {@code expireUnused} is not set. It is stored with the settings but hidden from users
- * @param paused whether the channel is paused; also hidden. Empty if it has never been paused or
- *     unpaused, or only by a release that stored this in the cursor
+ * @param paused whether the channel is paused; also hidden
  */
 public record ChannelSettings(
     Optional<Integer> maxAttempts,
@@ -30,7 +29,7 @@ public record ChannelSettings(
     OrderBy orderBy,
     OnFailure orderOnFailure,
     Instant unusedSince,
-    Optional<Boolean> paused) {
+    boolean paused) {
   /** The attempt limit for failures with a reported reason, unless max-attempts is set. */
   public static final int FAILURES_MAX = 10;
 
@@ -147,7 +146,7 @@ public record ChannelSettings(
         ORDER_BY.valueIn(values),
         ORDER_ON_FAILURE.valueIn(values),
         UNUSED_SINCE.valueIn(values),
-        PAUSED.findIn(values));
+        PAUSED.valueIn(values));
   }
 
   /** Parses only {@code order-by}. */

@@ -74,6 +74,6 @@ class RuntimeSettingsTest {
                 OrderBy.NONE,
                 ChannelSettings.OnFailure.SKIP,
                 Instant.EPOCH,
-                Optional.empty()));
+                false));
   }
 }

@@ -12,9 +12,9 @@ import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.cassandra.CassandraConfig;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cursor.CursorEvent;
-import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
+import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
@@ -69,13 +69,13 @@ class LateWriterOnCassandraTest {
     first.store(advanced(10));
     Cursor former = new Cursor(2); // writes nothing, so it has no events
     Cursor present = new Cursor(3);
-    present.store(new ChannelPaused(true));
+    present.store(new CursorSeeked(5, 0, false));
     for (int floor = 20; floor <= 40; floor += 10) {
       present.store(advanced(floor));
     }
     former.store(advanced(11));
     CursorState next = new Cursor(4).kept.state();
-    assertThat(next.paused()).as("the present owner has said that it is paused").isTrue();
+    assertThat(next.seeks().lastOffset()).as("the seek of the present owner").isEqualTo(5);
     assertThat(next.ackFloor()).as("what it has stored as finished").isEqualTo(40);
   }
 

@@ -52,10 +52,9 @@ class OldDataTest {
 
   private static final String OLD_KEYSPACE = "old_keyspace";
 
-  /** These take a loss of data, a development version, or hundreds of flushes to write. */
+  /** These take a loss of data or hundreds of flushes to write. */
   private static final Set<String> ONLY_IN_GOLDEN_FILES =
       Set.of(
-          "ChannelPaused",
           "CursorRewound",
           "MessagesLost",
           "PartitionRestored",

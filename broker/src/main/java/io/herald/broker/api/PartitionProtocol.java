@@ -197,7 +197,4 @@ public final class PartitionProtocol {
 
   /** An ephemeral channel that was about to be closed has a consumer again. */
   public record ChannelInUse(ChannelName channel) implements Command {}
-
-  /** A channel is paused by its cursor, which an earlier release wrote. */
-  public record PausedInCursor(ChannelName channel) implements Command {}
 }

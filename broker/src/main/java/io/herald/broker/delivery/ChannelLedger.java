@@ -123,7 +123,6 @@ public final class ChannelLedger {
     redeliveries = new Redeliveries(messages, deadLetters, dispatcher);
     order = new KeyOrder(this, rule);
     window = new InFlightWindow(this);
-    window.pause(recovered.paused());
     parked = new ParkedMessages(this, recovered.parked());
     newMessages = new NewMessages(this, recovered);
     cancelledUnread = Collections.unmodifiableSortedSet(newMessages.cancelled);

@@ -30,7 +30,6 @@ import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.PartitionProtocol.HandOff;
 import io.herald.broker.api.PartitionProtocol.KeepAlive;
 import io.herald.broker.api.PartitionProtocol.Passivate;
-import io.herald.broker.api.PartitionProtocol.PausedInCursor;
 import io.herald.broker.api.PartitionProtocol.Read;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
 import io.herald.broker.api.TopicDirectory;
@@ -339,8 +338,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.deserted(deserted.channel());
     } else if (command instanceof ChannelInUse inUse) {
       channels.inUse(inUse.channel());
-    } else if (command instanceof PausedInCursor paused) {
-      channels.migratePause(paused.channel());
     } else if (command instanceof Ask ask) {
       requests.handle(ask);
     } else if (command instanceof Resumed resumed) {

@@ -248,18 +248,6 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Moves a pause that an earlier release stored in a cursor to the topic, unless it is outdated.
-   */
-  record MigratePause(ChannelName channel) implements Reconfiguration {
-    @Override
-    public List<TopicEvent> events(TopicState topic) {
-      return topic.settings(channel).paused().isPresent()
-          ? List.of()
-          : new PauseChannel(channel, true).events(topic);
-    }
-  }
-
-  /**
    * Adds partitions, up to a total of {@code partitions}. The reply is {@link Expanded}.
    *
    * @param remapsKeys whether keys are spread over all partitions even if that can reorder them

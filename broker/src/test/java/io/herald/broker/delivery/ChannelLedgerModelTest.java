@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.delivery.NaiveChannel.Consumer;
 import io.herald.broker.delivery.NaiveChannel.Where;
 import io.herald.broker.delivery.ParkedMessages.Scan;
-import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
@@ -110,6 +109,7 @@ class ChannelLedgerModelTest {
     fetched = new ArrayList<>();
     toDeadLetter = new ArrayList<>();
     newAreStuck = false;
+    ledger.pause(model.paused);
     ledger.limitAttempts(model.attemptsMax);
     ledger.ttl(model.ttl);
   }
@@ -474,7 +474,6 @@ class ChannelLedgerModelTest {
     } else {
       model.paused = random.nextInt(3) == 0;
       ledger.pause(model.paused);
-      cursor.persist(new ChannelPaused(model.paused));
     }
   }
 

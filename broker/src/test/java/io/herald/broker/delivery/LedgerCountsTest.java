@@ -102,8 +102,7 @@ class LedgerCountsTest extends LedgerFixture {
     consumer(7, 10);
     offer(10);
     ledger.finish(7, 3);
-    CursorState stored =
-        new CursorState(2, OffsetRanges.of(3, 4), 10, PendingMessages.EMPTY, false);
+    CursorState stored = new CursorState(2, OffsetRanges.of(3, 4), 10, PendingMessages.EMPTY);
     assertThat(ledger.view().counts().against(stored, false))
         .containsExactly(
             new Difference("not finished, but stored as finished", OffsetRanges.of(0, 2)));
@@ -114,7 +113,7 @@ class LedgerCountsTest extends LedgerFixture {
     consumer(7, 10);
     offer(10);
     ledger.finish(7, 0);
-    CursorState stored = new CursorState(0, OffsetRanges.EMPTY, 4, PendingMessages.EMPTY, false);
+    CursorState stored = new CursorState(0, OffsetRanges.EMPTY, 4, PendingMessages.EMPTY);
     assertThat(ledger.view().counts().against(stored, false)).isEmpty();
     assertThat(ledger.view().counts().against(stored, true))
         .containsExactly(

@@ -160,10 +160,4 @@ class LedgerCursorTest extends LedgerFixture {
     redeliverAll(NOW + 700);
     assertThat(delivered).containsExactly("2:2 x1");
   }
-
-  @Test
-  void aPauseSurvivesACrash() {
-    ledger = ledgerFrom(new CursorState(0, OffsetRanges.EMPTY, 0, PendingMessages.EMPTY, true));
-    assertThat(ledger.isPaused()).isTrue();
-  }
 }

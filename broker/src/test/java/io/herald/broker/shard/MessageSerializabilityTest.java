@@ -88,7 +88,6 @@ class MessageSerializabilityTest {
           "PartitionProtocol$Append", // sent in Appends
           "PartitionProtocol$Drain",
           "PartitionProtocol$HandOff",
-          "PartitionProtocol$PausedInCursor",
           "PartitionProtocol$Read");
 
   @Test

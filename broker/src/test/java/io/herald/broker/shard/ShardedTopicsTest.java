@@ -873,7 +873,7 @@ class ShardedTopicsTest {
   private boolean matches(PartitionDescription partition, TopicState topic) {
     Map<ChannelName, Boolean> wanted = new HashMap<>();
     Map<ChannelName, Boolean> running = new HashMap<>();
-    topic.channels().forEach(name -> wanted.put(name, topic.settings(name).paused().orElse(false)));
+    topic.channels().forEach(name -> wanted.put(name, topic.settings(name).paused()));
     partition.contents().channels().forEach(each -> running.put(each.channel(), each.isPaused()));
     Duration age = topic.settings().retentionAge().orElse(shared.store().retentionAge());
     return running.equals(wanted)

@@ -179,22 +179,6 @@ class ConcurrentOperationsTest {
   }
 
   @Test
-  void aMigratedPauseDoesNotUndoAnUnpause() {
-    create();
-    ChannelName channel = CHANNELS.get(0);
-    ask(new Reconfiguration.CreateChannel(channel, List.of()));
-    ask(new Reconfiguration.MigratePause(channel));
-    assertThat(pauses(channel)).containsExactly(true);
-
-    send(
-        to ->
-            new TopicsProtocol.Ask(
-                TOPIC, new Reconfiguration.PauseChannel(channel, false), to.narrow()));
-    ask(new Reconfiguration.MigratePause(channel));
-    Await.until("it is unpaused", () -> pauses(channel), List.of(false)::equals);
-  }
-
-  @Test
   void thePauseOfAnEphemeralChannelEndsWithItsLastConsumer() {
     create();
     ChannelName channel = CHANNELS.get(2);

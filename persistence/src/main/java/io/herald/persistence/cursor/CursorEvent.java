@@ -182,9 +182,6 @@ public sealed interface CursorEvent {
     }
   }
 
-  /** Written only by earlier releases; the topic now stores whether a channel is paused. */
-  record ChannelPaused(boolean paused) implements CursorEvent {}
-
   /** Every message below {@code upTo} was dropped. */
   record CursorEmptied(long upTo) implements CursorEvent {}
 

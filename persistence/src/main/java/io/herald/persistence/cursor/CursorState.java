@@ -1,7 +1,6 @@
 package io.herald.persistence.cursor;
 
 import io.herald.persistence.cursor.ChunkTree.Place;
-import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
@@ -24,7 +23,6 @@ import java.util.Objects;
  *     before they were read, and parked ones
  * @param readTo the first offset never read at the last flush
  * @param pending attempts and due times of unfinished messages below {@code readTo}
- * @param paused whether an earlier release paused the channel; the topic now stores that
  * @param retired messages that count as finished although no client finished them
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
  *     does not reflect delivery latency
@@ -40,7 +38,6 @@ public record CursorState(
     OffsetRanges acked,
     long readTo,
     PendingMessages pending,
-    boolean paused,
     RetiredMessages retired,
     long replayedTo,
     Counters counters,
@@ -78,7 +75,7 @@ public record CursorState(
   private static final int UNKNOWN_MAX = 100_000;
 
   public static final CursorState NEVER_OPENED =
-      new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY, false);
+      new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY);
 
   /** A cursor without numbered flushes. */
   public CursorState(
@@ -86,23 +83,11 @@ public record CursorState(
       OffsetRanges acked,
       long readTo,
       PendingMessages pending,
-      boolean paused,
       RetiredMessages retired,
       long replayedTo,
       Counters counters,
       List<DeferredSpan> parked) {
-    this(
-        ackFloor,
-        acked,
-        readTo,
-        pending,
-        paused,
-        retired,
-        replayedTo,
-        counters,
-        parked,
-        0,
-        Seeks.NONE);
+    this(ackFloor, acked, readTo, pending, retired, replayedTo, counters, parked, 0, Seeks.NONE);
   }
 
   /** A cursor with zero counters and no parked messages. */
@@ -111,25 +96,22 @@ public record CursorState(
       OffsetRanges acked,
       long readTo,
       PendingMessages pending,
-      boolean paused,
       RetiredMessages retired,
       long replayedTo) {
-    this(ackFloor, acked, readTo, pending, paused, retired, replayedTo, Counters.ZERO, List.of());
+    this(ackFloor, acked, readTo, pending, retired, replayedTo, Counters.ZERO, List.of());
   }
 
   /** A cursor without retired messages. */
-  public CursorState(
-      long ackFloor, OffsetRanges acked, long readTo, PendingMessages pending, boolean paused) {
-    this(ackFloor, acked, readTo, pending, paused, RetiredMessages.NONE, 0);
+  public CursorState(long ackFloor, OffsetRanges acked, long readTo, PendingMessages pending) {
+    this(ackFloor, acked, readTo, pending, RetiredMessages.NONE, 0);
   }
 
   public static CursorState startingAt(long offset) {
-    return new CursorState(offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY, false);
+    return new CursorState(offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY);
   }
 
   private CursorState replayingTo(long offset) {
-    return new CursorState(
-            ackFloor, acked, readTo, pending, paused, retired, Math.max(replayedTo, offset))
+    return new CursorState(ackFloor, acked, readTo, pending, retired, Math.max(replayedTo, offset))
         .parking(parked);
   }
 
@@ -157,7 +139,6 @@ public record CursorState(
         next.acked,
         next.readTo,
         next.pending,
-        next.paused,
         next.retired,
         next.replayedTo,
         counted,
@@ -180,19 +161,13 @@ public record CursorState(
   }
 
   private CursorState parking(List<DeferredSpan> spans) {
-    return new CursorState(
-        ackFloor, acked, readTo, pending, paused, retired, replayedTo, counters, spans);
+    return new CursorState(ackFloor, acked, readTo, pending, retired, replayedTo, counters, spans);
   }
 
   /** The state after an event, except for the counters and the flush number. */
   private CursorState position(CursorEvent event) {
     if (event instanceof CursorAdvanced advanced) {
       return onAdvanced(advanced);
-    }
-    if (event instanceof ChannelPaused channelPaused) {
-      return new CursorState(
-              ackFloor, acked, readTo, pending, channelPaused.paused(), retired, replayedTo)
-          .parking(parked);
     }
     if (event instanceof CursorEmptied emptied) {
       return raisedTo(emptied.upTo());
@@ -230,7 +205,7 @@ public record CursorState(
       return raisedTo(next.ackFloor());
     }
     PendingMessages all = pending.merge(PendingMessages.neverDelivered(unknown), ackFloor, acked);
-    return new CursorState(ackFloor, acked, readTo, all, paused, retired, replayedTo)
+    return new CursorState(ackFloor, acked, readTo, all, retired, replayedTo)
         .parking(parked)
         .advanced(next);
   }
@@ -269,7 +244,7 @@ public record CursorState(
   private CursorState onSeeked(long offset) {
     RetiredMessages before = retired.below(offset);
     return new CursorState(
-        offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY, paused, before, replayedTo);
+        offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY, before, replayedTo);
   }
 
   private CursorState onRewound(long tail) {
@@ -278,7 +253,7 @@ public record CursorState(
     PendingMessages left = pending.within(floor, tail);
     long read = Math.min(readTo, tail);
     long replayed = Math.min(replayedTo, tail);
-    return new CursorState(floor, finished, read, left, paused, retired.below(tail), replayed)
+    return new CursorState(floor, finished, read, left, retired.below(tail), replayed)
         .parking(DeferredSpan.within(parked, floor, tail));
   }
 
@@ -304,8 +279,7 @@ public record CursorState(
     }
     long read = Math.max(Math.max(readTo, newReadTo), floor);
     PendingMessages unfinished = newPending.within(floor, Long.MAX_VALUE);
-    return new CursorState(floor, above, read, unfinished, paused, newRetired, replayedTo)
-        .parking(left);
+    return new CursorState(floor, above, read, unfinished, newRetired, replayedTo).parking(left);
   }
 
   /**

@@ -3,7 +3,6 @@ package io.herald.persistence.cursor;
 import static io.herald.persistence.cursor.PendingMessagesTest.pending;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
@@ -36,7 +35,6 @@ class CursorRecordsTest extends GoldenFilesTest {
         "CursorAdvanced",
         new CursorAdvanced(
             1_000_000, FINISHED, 1_005_000, PENDING, DEAD, EXPIRED, 70_000, SKIPPED, 1_004_000));
-    samples.put("ChannelPaused", new ChannelPaused(true));
     samples.put("CursorEmptied", new CursorEmptied(Long.MAX_VALUE));
     samples.put("CursorRewound", new CursorRewound(300));
     samples.put("CursorSeeked", new CursorSeeked(246_000_000_001L, 0, false));
@@ -47,7 +45,6 @@ class CursorRecordsTest extends GoldenFilesTest {
             FINISHED,
             1_005_000,
             PENDING,
-            true,
             new CursorState.RetiredMessages(
                 new OffsetTally(7, 500_000, DEAD),
                 new OffsetTally(0, 0, EXPIRED),
@@ -108,7 +105,7 @@ class CursorRecordsTest extends GoldenFilesTest {
     assertThat(HexFormat.of().formatHex(serializer.toBinary(flush)))
         .isEqualTo("850810280701080c01ff011428e80718b0090e01010f01010801");
     assertThat(HexFormat.of().formatHex(serializer.toBinary(state)))
-        .isEqualTo("87021001090b2801ff011428e80718b0090e01010f01");
+        .isEqualTo("87011001090b2801ff011428e80718b0090e01010f01");
     assertThat(serializer.fromBinary(serializer.toBinary(state), "CursorState")).isEqualTo(state);
   }
 

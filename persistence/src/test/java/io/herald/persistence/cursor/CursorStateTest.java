@@ -3,7 +3,6 @@ package io.herald.persistence.cursor;
 import static io.herald.persistence.cursor.PendingMessagesTest.pending;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.persistence.cursor.CursorEvent.ChannelPaused;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
@@ -14,8 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class CursorStateTest {
   private static final CursorState HALFWAY =
-      new CursorState(
-          10, OffsetRanges.of(12, 15, 20, 25), 40, pending(11, 900, 3, 30, 0, 2), false);
+      new CursorState(10, OffsetRanges.of(12, 15, 20, 25), 40, pending(11, 900, 3, 30, 0, 2));
 
   @Test
   void aCursorOpensAtTheGivenOffset() {
@@ -28,8 +26,7 @@ class CursorStateTest {
   @Test
   void afterALostFlushOfAnOrderedChannelOnlyTheFloorAdvances() {
     CursorState first = HALFWAY.apply(finishing(10, 30).numbered(1, 0));
-    CursorState lost =
-        first.apply(new ChannelPaused(false)).apply(finishing(11, 34).numbered(3, 2));
+    CursorState lost = first.apply(new CursorEmptied(0)).apply(finishing(11, 34).numbered(3, 2));
     assertThat(lost.ackFloor()).isEqualTo(11);
     assertThat(lost.acked()).isEqualTo(first.acked());
     assertThat(lost.flushNumber()).isEqualTo(1);
@@ -65,8 +62,7 @@ class CursorStateTest {
                 10,
                 OffsetRanges.of(12, 18, 20, 25),
                 44,
-                pending(11, 900, 3, 30, 0, 2, 42, 1000, 0),
-                false));
+                pending(11, 900, 3, 30, 0, 2, 42, 1000, 0)));
   }
 
   @Test
@@ -89,15 +85,13 @@ class CursorStateTest {
   }
 
   @Test
-  void aSeekResetsEverythingExceptThePause() {
-    CursorState paused = HALFWAY.apply(new ChannelPaused(true));
+  void aSeekResetsEverything() {
     for (long offset : new long[] {3, 21, 100}) {
-      CursorState sought = paused.apply(new CursorSeeked(offset, 0, false));
+      CursorState sought = HALFWAY.apply(new CursorSeeked(offset, 0, false));
       assertThat(sought)
           .usingRecursiveComparison()
           .ignoringFields("seeks")
-          .isEqualTo(
-              new CursorState(offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY, true));
+          .isEqualTo(new CursorState(offset, OffsetRanges.EMPTY, offset, PendingMessages.EMPTY));
       CursorState.Seeks again = sought.apply(new CursorSeeked(offset + 1, 0, false)).seeks();
       assertThat(again.generation(offset)).isEqualTo(sought.seeks().generation(offset));
       assertThat(again.generation(offset + 1)).isGreaterThan(sought.seeks().generation(offset + 1));
@@ -107,7 +101,7 @@ class CursorStateTest {
   @Test
   void theReplayBoundaryIsRetained() {
     CursorState replaying = HALFWAY.apply(new CursorSeeked(3, 40, false));
-    assertThat(replaying.apply(new ChannelPaused(true)).replayedTo()).isEqualTo(40);
+    assertThat(replaying.apply(new CursorEmptied(5)).replayedTo()).isEqualTo(40);
     assertThat(replaying.apply(new CursorSeeked(1, 9, false)).replayedTo()).isEqualTo(40);
     assertThat(replaying.apply(new CursorRewound(30)).replayedTo())
         .as("what is written there next is new")
@@ -191,8 +185,7 @@ class CursorStateTest {
   @Test
   void emptyingDropsOnlyLowerOffsets() {
     CursorState emptied = HALFWAY.apply(new CursorEmptied(22));
-    assertThat(emptied)
-        .isEqualTo(new CursorState(25, OffsetRanges.EMPTY, 40, pending(30, 0, 2), false));
+    assertThat(emptied).isEqualTo(new CursorState(25, OffsetRanges.EMPTY, 40, pending(30, 0, 2)));
   }
 
   @Test
@@ -204,30 +197,9 @@ class CursorStateTest {
   @Test
   void aRewindDiscardsStateBeyondTheTail() {
     assertThat(HALFWAY.apply(new CursorRewound(22)))
-        .isEqualTo(
-            new CursorState(10, OffsetRanges.of(12, 15, 20, 22), 22, pending(11, 900, 3), false));
+        .isEqualTo(new CursorState(10, OffsetRanges.of(12, 15, 20, 22), 22, pending(11, 900, 3)));
     assertThat(HALFWAY.apply(new CursorRewound(4))).isEqualTo(CursorState.startingAt(4));
     assertThat(HALFWAY.apply(new CursorRewound(100))).isEqualTo(HALFWAY);
-  }
-
-  @Test
-  void pausingChangesNothingElse() {
-    CursorState paused = HALFWAY.apply(new ChannelPaused(true));
-    assertThat(paused.paused()).isTrue();
-    assertThat(paused.apply(new ChannelPaused(false))).isEqualTo(HALFWAY);
-    CursorState advanced =
-        paused.apply(
-            new CursorAdvanced(
-                10,
-                OffsetRanges.EMPTY,
-                41,
-                PendingMessages.EMPTY,
-                OffsetRanges.EMPTY,
-                OffsetRanges.EMPTY,
-                0,
-                OffsetRanges.EMPTY,
-                0));
-    assertThat(advanced.paused()).isTrue();
   }
 
   @Test
@@ -256,14 +228,13 @@ class CursorStateTest {
         CursorState.RetiredMessages.NONE.with(
             OffsetRanges.of(3, 5), OffsetRanges.of(7, 9), OffsetRanges.of(2, 3, 5, 7), 10);
     CursorState state =
-        new CursorState(10, OffsetRanges.EMPTY, 12, PendingMessages.EMPTY, false, retired, 0);
+        new CursorState(10, OffsetRanges.EMPTY, 12, PendingMessages.EMPTY, retired, 0);
     CursorState.RetiredMessages left = state.apply(new CursorSeeked(4, 0, false)).retired();
     assertThat(left.dead().recent()).isEqualTo(OffsetRanges.of(3, 4));
     assertThat(left.expired().isEmpty()).isTrue();
     assertThat(left.skipped().recent()).isEqualTo(OffsetRanges.of(2, 3));
     assertThat(state.apply(new CursorRewound(8)).retired().expired().count()).isEqualTo(1);
     assertThat(state.apply(new CursorEmptied(30)).retired()).isEqualTo(retired);
-    assertThat(state.apply(new ChannelPaused(true)).retired()).isEqualTo(retired);
   }
 
   @Test
@@ -287,7 +258,6 @@ class CursorStateTest {
     assertThat(counted.retired().dropped()).isEqualTo(3);
     assertThat(
             counted
-                .apply(new ChannelPaused(true))
                 .apply(new CursorEmptied(8))
                 .apply(new CursorSeeked(2, 0, false))
                 .apply(new CursorRewound(1))

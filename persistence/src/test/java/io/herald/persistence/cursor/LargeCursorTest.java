@@ -95,7 +95,7 @@ class LargeCursorTest {
         OffsetRanges acked = ranges(finished, 1).within(floor, Long.MAX_VALUE);
         assertThat(state)
             .as("seed %d", seed)
-            .isEqualTo(new CursorState(floor, acked, 2L * OFFSETS, expected.build(), false));
+            .isEqualTo(new CursorState(floor, acked, 2L * OFFSETS, expected.build()));
       }
       RecordSerializer serializer = new RecordSerializer();
       assertThat(serializer.fromBinary(serializer.toBinary(state), "CursorState")).isEqualTo(state);
@@ -110,7 +110,7 @@ class LargeCursorTest {
       retried.append(3 * n, 0, 2);
     }
     long readTo = 3L * count;
-    CursorState state = new CursorState(0, every(3, count), readTo, retried.build(), false);
+    CursorState state = new CursorState(0, every(3, count), readTo, retried.build());
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     long before = threads.getCurrentThreadAllocatedBytes();
     int flushes = 5000;
@@ -129,7 +129,7 @@ class LargeCursorTest {
   void theLargestCursorAndItsExpiryFitInRaftEntries() {
     OffsetRanges acked = every(1000, CursorState.RANGES_MAX);
     long readTo = 1000L * CursorState.RANGES_MAX;
-    CursorState state = new CursorState(0, acked, readTo, PendingMessages.EMPTY, false);
+    CursorState state = new CursorState(0, acked, readTo, PendingMessages.EMPTY);
     RecordSerializer serializer = new RecordSerializer();
     assertThat(serializer.toBinary(state).length + (3 << 20))
         .isLessThan(ReplicaSettings.CHANGE_BYTES_SAFE);
