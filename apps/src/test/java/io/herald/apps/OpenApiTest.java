@@ -263,9 +263,7 @@ class OpenApiTest {
             "a:1",
             RecoveryReport.Source.NONE,
             List.of("t"),
-            Optional.of(
-                List.of(
-                    new RecoveryReport.Replica("a:1", RecoveryReport.Source.COMPLETE, 9, 1, 2))));
+            List.of(new RecoveryReport.Replica("a:1", RecoveryReport.Source.COMPLETE, 9, 1, 2)));
     lookup.checkRecord("RecoveryReport", new RecoveryReport(List.of(recovered), 1));
   }
 

@@ -419,13 +419,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
 
   private CompletionStage<SortedMap<Integer, SearchFound>> searchIn(
       TopicName topic, SearchMessages search) {
-    return ask(topic, search)
-        .thenApply(
-            answers -> {
-              SortedMap<Integer, SearchFound> found = answers.as(SearchFound.class);
-              found.forEach(search::checkUnderstood);
-              return found;
-            });
+    return ask(topic, search).thenApply(answers -> answers.as(SearchFound.class));
   }
 
   /** Any partition may have the newest hit, so this searches all, but retains only one page. */

@@ -95,7 +95,8 @@ class ClusterEndpointsTest {
     assertThat(nsqlookupd.probe().post("/cluster/recover?lost=a,b&lost=c", "").text())
         .isEqualTo(
             "{\"groups\":[{\"number\":1,\"holds_messages\":true,\"address\":\"h1:1\","
-                + "\"source\":\"complete\",\"topics\":[\"a\",\"b\",\"c\"]}],\"remaining_nodes\":1}");
+                + "\"source\":\"complete\",\"topics\":[\"a\",\"b\",\"c\"],\"replicas\":[]}],"
+                + "\"remaining_nodes\":1}");
     assertThat(nsqlookupd.probe().post("/cluster/recover?execute=true", "").text())
         .contains("OUTCOME_UNKNOWN", "h1:1 did not respond");
     assertThat(nsqlookupd.probe().post("/cluster/recover?execute=yes", "").code()).isEqualTo(400);

@@ -82,8 +82,7 @@ final class FixedStatus implements NodeStatus {
   @Override
   public CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun) {
     var group =
-        new RecoveryReport.Group(
-            1, true, "h1:1", RecoveryReport.Source.COMPLETE, lost, Optional.empty());
+        new RecoveryReport.Group(1, true, "h1:1", RecoveryReport.Source.COMPLETE, lost, List.of());
     return isDryRun
         ? CompletableFuture.completedFuture(new RecoveryReport(List.of(group), 1))
         : CompletableFuture.failedFuture(new IOException("h1:1 did not respond"));

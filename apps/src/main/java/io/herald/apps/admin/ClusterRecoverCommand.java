@@ -83,7 +83,7 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
       print(outcome(group));
       group.topics().forEach(topic -> out.println("  " + topic));
       if (group.holdsMessages()) {
-        group.replicas().orElse(List.of()).forEach(replica -> print(describe(replica)));
+        group.replicas().forEach(replica -> print(describe(replica)));
       }
     }
     if (report.groups().stream().anyMatch(RecoveryReport.Group::holdsMessages)) {

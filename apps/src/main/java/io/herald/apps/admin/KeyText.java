@@ -10,7 +10,6 @@ import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
 /** Describes the keys of an ordered channel. */
 final class KeyText {
@@ -25,7 +24,7 @@ final class KeyText {
         stats.path(Count.ACTIVE_KEYS.field()).asLong(),
         stats.path(Count.WAITING_FOR_KEY.field()).asLong(),
         stats.path(Count.BLOCKED_KEYS.field()).asLong(),
-        Optional.empty(),
+        0,
         stats.path(Count.ORDER_LIMIT.field()).asLong() > 0,
         List.of());
   }

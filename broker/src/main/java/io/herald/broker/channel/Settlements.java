@@ -145,7 +145,6 @@ final class Settlements {
           notInFlight(consumer, kind, offset, failures);
         }
       }
-      case Settlement.BUSY -> {}
       default -> {
         if (argument == Settlement.ELSEWHERE) {
           ledger.readyElsewhere(consumer);

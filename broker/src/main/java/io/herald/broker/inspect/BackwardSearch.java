@@ -73,8 +73,7 @@ final class BackwardSearch {
     if (reached <= start || isEnough || !isReadable || cancellation.isCanceled()) {
       var range =
           new SearchedRange(reached, end, oldest, newest, messages, bytes, reached <= start);
-      return CompletableFuture.completedFuture(
-          new SearchFound(range, hits, SearchMessages.REVISION));
+      return CompletableFuture.completedFuture(new SearchFound(range, hits));
     }
     long size = Math.min(bytes, search.scanBytes() - bytes);
     Window window = new Window(Math.max(start, history.startBefore(reached, size)));

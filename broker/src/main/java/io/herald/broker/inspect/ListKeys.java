@@ -33,10 +33,9 @@ public record ListKeys(int partition, ChannelName channel, int limit)
    *
    * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
    * @param keys first the key that causes the limit, then blocked keys, then the longest queues
-   * @param processable see {@link LedgerView#processable}; empty from an older node
+   * @param processable see {@link LedgerView#processable}
    */
-  public record KeysListed(
-      String orderBy, Ordering totals, List<BusyKey> keys, Optional<Long> processable)
+  public record KeysListed(String orderBy, Ordering totals, List<BusyKey> keys, long processable)
       implements MessageQuery.Messages {
     @Override
     public boolean mayHaveMore() {
@@ -88,7 +87,7 @@ public record ListKeys(int partition, ChannelName channel, int limit)
   private KeysListed list(int index, String orderBy, ChannelAccess access) {
     LedgerView ledger = access.ledger().view();
     Ordering totals = ledger.ordering();
-    Optional<Long> processable = Optional.of(ledger.processable(access.depth()));
+    long processable = ledger.processable(access.depth());
     if (limit == 0) {
       return new KeysListed(orderBy, totals, List.of(), processable);
     }

@@ -49,9 +49,8 @@ public record SearchMessages(
    * The hits in one partition, and the range that was searched.
    *
    * @param hits in the order of the search
-   * @param revision {@link SearchMessages#REVISION} of the node that has searched
    */
-  public record SearchFound(SearchedRange range, List<StoredMessage> hits, int revision)
+  public record SearchFound(SearchedRange range, List<StoredMessage> hits)
       implements MessageQuery.Messages {
     @Override
     public boolean mayHaveMore() {
@@ -86,28 +85,8 @@ public record SearchMessages(
 
   public static final int LIMIT_MAX = 1000;
 
-  /** Nodes that report 0 match case, and ignore the key and the order. */
-  public static final int REVISION = 1;
-
   /** Maximum size of the hits in one partition, excluding the last one; the same as for peek. */
   static final long HIT_BYTES_MAX = 256 * 1024;
-
-  /**
-   * Rejects a result from a node that has ignored a part of this request.
-   *
-   * @throws BrokerException NOT_AVAILABLE, during a rolling upgrade
-   */
-  public void checkUnderstood(int index, SearchFound found) {
-    if (found.revision() < REVISION
-        && (isNewestFirst || filter.key().isPresent() || !filter.contains().isEmpty())) {
-      throw new BrokerException(
-          Reason.NOT_AVAILABLE,
-          "partition "
-              + index
-              + " is on a node with an older version; until that is upgraded, search with"
-              + " order=oldest and without contains or key");
-    }
-  }
 
   @Override
   public SearchMessages narrowed(int index, int messagesMax) {
@@ -242,8 +221,7 @@ public record SearchMessages(
       return new SearchFound(
           new SearchedRange(
               from, to, time(firstNanos), time(lastNanos), messages, bytes, isComplete),
-          hits,
-          REVISION);
+          hits);
     }
 
     private Optional<Instant> time(long nanos) {

@@ -31,9 +31,6 @@ public final class Settlement {
    */
   public static final byte READY_ANSWERED = 4;
 
-  /** Has no effect. Only earlier builds send it, during a rolling upgrade. */
-  public static final byte BUSY = 5;
-
   /**
    * A special RDY that has the effect of 0: the client is ready, but other partitions have all of
    * its ready count.

@@ -335,7 +335,7 @@ final class StreamLayouts {
   }
 
   private static byte kind(long code) {
-    if (code > Settlement.BUSY) {
+    if (code > Settlement.READY_ANSWERED) {
       throw new IllegalArgumentException("unknown command " + code);
     }
     return (byte) code;

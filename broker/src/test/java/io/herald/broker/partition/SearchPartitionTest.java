@@ -1,7 +1,6 @@
 package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.ReadHistory;
@@ -275,22 +274,6 @@ class SearchPartitionTest {
         } while (!part.range().isComplete());
         assertThat(found).isEqualTo(wanted);
       }
-    }
-  }
-
-  @Test
-  void aResultFromAnOlderNodeIsRejectedIfThatHasIgnoredACondition() {
-    var old = new SearchFound(search(SeekTarget.BEGINNING, ANY, 1, WIDE).range(), List.of(), 0);
-    new SearchMessages(0, SeekTarget.BEGINNING, 9, ANY, 1, 1, 1, false).checkUnderstood(0, old);
-    for (MessageFilter filter :
-        List.of(
-            ANY,
-            MessageFilter.containing("a"),
-            new MessageFilter("", "", "", "", Optional.of("k")))) {
-      var search =
-          new SearchMessages(0, SeekTarget.BEGINNING, 9, filter, 1, 1, 1, filter.equals(ANY));
-      assertThatThrownBy(() -> search.checkUnderstood(0, old))
-          .hasMessageContaining("older version");
     }
   }
 }

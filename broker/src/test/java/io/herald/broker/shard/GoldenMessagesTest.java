@@ -138,7 +138,6 @@ class GoldenMessagesTest {
     settlement.add(Settlement.TOUCH, 1001, 0);
     settlement.add(Settlement.READY, 0, 20);
     settlement.add(Settlement.READY_ANSWERED, 0, 30);
-    settlement.add(Settlement.BUSY, 1002, 0);
     return settlement;
   }
 }

@@ -274,7 +274,7 @@ final class RandomMessages {
   private Settlement settlement() {
     Settlement settlement = new Settlement();
     for (int left = random.nextInt(40); left > 0; left--) {
-      byte kind = (byte) random.nextInt(Settlement.BUSY + 1);
+      byte kind = (byte) random.nextInt(Settlement.READY_ANSWERED + 1);
       boolean isKnown = random.nextInt(9) > 0;
       long offset = isKnown ? random.nextLong() >>> (1 + random.nextInt(62)) : -1;
       boolean isReady = kind == Settlement.READY || kind == Settlement.READY_ANSWERED;

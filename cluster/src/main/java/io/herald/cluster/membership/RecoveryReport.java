@@ -1,9 +1,7 @@
 package io.herald.cluster.membership;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.IntFunction;
@@ -51,16 +49,15 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
    * @param holdsMessages false for the metadata group
    * @param address the node on which the group restarts
    * @param topics those of which that node has data in this group, sorted
-   * @param replicas the surviving replicas, best first; empty if an older node has responded
+   * @param replicas the surviving replicas, best first
    */
-  @JsonInclude(JsonInclude.Include.NON_ABSENT)
   public record Group(
       int number,
       boolean holdsMessages,
       String address,
       Source source,
       List<String> topics,
-      Optional<List<Replica>> replicas) {}
+      List<Replica> replicas) {}
 
   /**
    * A surviving replica. All but the best are overwritten.

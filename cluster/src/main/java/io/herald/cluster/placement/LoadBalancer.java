@@ -45,11 +45,9 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
    * Sent twice per round by each node that accepts shards.
    *
    * @param loads by shard, in messages per second
-   * @param candidates the {@link Leadership#candidates} of each shard that it leads; empty from an
-   *     older node
+   * @param candidates the {@link Leadership#candidates} of each shard that it leads
    */
-  record NodeLoad(
-      String node, Map<Integer, Double> loads, Optional<Map<Integer, List<String>>> candidates)
+  record NodeLoad(String node, Map<Integer, Double> loads, Map<Integer, List<String>> candidates)
       implements Command, NodeMessage {}
 
   /**
@@ -132,7 +130,7 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
   @Override
   public Behavior<Command> onMessage(Command command) {
     if (command instanceof NodeLoad report) {
-      rounds.report(report.node(), report.loads(), report.candidates().orElse(Map.of()));
+      rounds.report(report.node(), report.loads(), report.candidates());
     } else if (command instanceof TransferShard transfer) {
       onTransferShard(transfer);
     } else if (command instanceof TransferEnded ended) {
@@ -185,7 +183,7 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
             shard, leadership.candidates(shard).stream().map(Endpoint::toString).toList());
       }
     }
-    var report = new NodeLoad(self, ownLoads.get(), Optional.of(candidates));
+    var report = new NodeLoad(self, ownLoads.get(), candidates);
     coordinator(leaders).ifPresent(node -> balancerOn(node).tell(report));
   }
 

@@ -34,10 +34,6 @@ public record ClusterResponse(
 
   public ClusterResponse {
     members = List.copyOf(members);
-    // An older node omits these.
-    nodes = nodes == null ? List.of() : nodes;
-    groups = groups == null ? List.of() : groups;
-    warnings = warnings == null ? List.of() : warnings;
   }
 
   /** Describes a cluster without Raft groups. */

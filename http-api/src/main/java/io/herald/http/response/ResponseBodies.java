@@ -155,9 +155,8 @@ public final class ResponseBodies {
       boolean isTruncated,
       String next,
       boolean more) {
-    /** Treats a missing list as empty, because earlier releases omit it. */
+    /** The JSON omits {@code unreadable} if it is empty. */
     public Peek {
-      lost = lost == null ? List.of() : lost;
       unreadable = unreadable == null ? List.of() : unreadable;
     }
   }
@@ -294,8 +293,7 @@ public final class ResponseBodies {
    * {@code GET /channel/keys}: the totals of all partitions, and the busiest keys.
    *
    * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
-   * @param processable the messages that are in flight or wait only for a consumer; empty if
-   *     unknown
+   * @param processable the messages that are in flight or wait only for a consumer
    * @param keys first the keys that cause the limit, then blocked keys, then the longest queues
    */
   public record ChannelKeys(
@@ -305,7 +303,7 @@ public final class ResponseBodies {
       long activeKeys,
       long waitingForKey,
       long blockedKeys,
-      @JsonInclude(NON_ABSENT) Optional<Long> processable,
+      long processable,
       boolean isLimitReached,
       List<ActiveKey> keys) {
     public static ChannelKeys of(TopicName topic, ChannelName channel, KeysListed partition) {
@@ -330,7 +328,7 @@ public final class ResponseBodies {
           activeKeys + other.activeKeys,
           waitingForKey + other.waitingForKey,
           blockedKeys + other.blockedKeys,
-          processable.flatMap(own -> other.processable.map(more -> own + more)),
+          processable + other.processable,
           isLimitReached || other.isLimitReached,
           join(keys, other.keys).stream().sorted(ActiveKey.BUSIEST_FIRST).limit(limit).toList());
     }

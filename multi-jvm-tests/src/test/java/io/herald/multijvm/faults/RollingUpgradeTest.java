@@ -123,12 +123,7 @@ class RollingUpgradeTest {
     HttpProbe http = node.http();
     String search = "/message/search" + topic + "&header=tenant%3D";
     expectMessages(node, search + "other", 0);
-    // A node refuses a search that a partition on an older node would get wrong.
-    Await.until(
-        "a search by text is correct or refused",
-        LIMIT,
-        () -> http.get(search + "shop&contains=needle"),
-        seen -> seen.status() == 503 || seen.text().split("\"needle\"", -1).length > PARTITIONS);
+    expectMessages(node, search + "shop&contains=needle", PARTITIONS);
     for (JsonNode found : expectMessages(node, search + "shop", PARTITIONS)) {
       String trace = "/message/trace" + topic + "&id=" + found.path("id").asText();
       expect(http, trace, json -> json.path("key").equals(found.get("key")));

@@ -6,7 +6,6 @@ import io.herald.cluster.membership.RecoveryReport;
 import io.herald.config.Endpoint;
 import io.herald.config.NodeClock;
 import io.herald.persistence.journal.StoreCopy;
-import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.KeySpace;
@@ -67,10 +66,6 @@ record OperatorRequests(
     Request(Kind kind, List<Endpoint> nodes, int group) {
       this(kind, nodes, group, Optional.empty());
     }
-
-    RaftMember diskIn(ClusterMap map) {
-      return disk.orElseGet(() -> Removal.diskAt(map, nodes.get(0)));
-    }
   }
 
   /** Either the reason for a permanent refusal, or the result as JSON. */
@@ -94,7 +89,7 @@ record OperatorRequests(
   /** Chooses the disk first, so that a retry cannot affect a successor at the same address. */
   private RaftMember change(Kind kind, Endpoint node) throws IOException {
     RaftMember disk = Removal.diskAt(freshSurvey().map(), node);
-    var request = new Request(kind, List.of(node), 0, Optional.of(disk));
+    var request = new Request(kind, List.of(), 0, Optional.of(disk));
     var unused =
         RemoteReplica.withRetries(
             () -> send(controllerAddress(), request, Integer.class),
@@ -166,11 +161,11 @@ record OperatorRequests(
       Object result =
           switch (request.kind()) {
             case REMOVE -> {
-              controller.change(all -> Removal.start(all, request.diskIn(all.map())));
-              yield unreleased(request);
+              controller.change(all -> Removal.start(all, request.disk().orElseThrow()));
+              yield 0;
             }
             case CANCEL_REMOVAL -> {
-              controller.change(all -> Removal.cancel(all.map(), request.diskIn(all.map())));
+              controller.change(all -> Removal.cancel(all.map(), request.disk().orElseThrow()));
               yield 0;
             }
             case DRY_RUN, RECOVER ->
@@ -182,13 +177,6 @@ record OperatorRequests(
     } catch (IllegalStateException refused) {
       return new Response(Optional.of(refused.getMessage()), ByteBuffer.allocate(0));
     }
-  }
-
-  /** An older node takes this for the progress. */
-  private int unreleased(Request request) {
-    Survey all = survey.get();
-    return Removal.progress(all, request.diskIn(all.map()), controller.plan(all))
-        .remainingReplicas();
   }
 
   private List<String> topicsIn(int group) throws IOException {
@@ -237,7 +225,7 @@ record OperatorRequests(
               node.toString(),
               restart.source(),
               List.of(topics),
-              Optional.of(restart.survivors())));
+              restart.survivors()));
     }
     if (!isDryRun) {
       members.identity().update(own -> own.learning(recovery.map()));

@@ -63,7 +63,7 @@ class ReplicaScalingTest extends ThreeMachines {
             group -> {
               assertThat(group.number()).isEqualTo(1);
               assertThat(group.topics()).containsExactly("orders");
-              RecoveryReport.Replica best = group.replicas().orElseThrow().get(0);
+              RecoveryReport.Replica best = group.replicas().get(0);
               assertThat(best.address()).isEqualTo(survivor.toString()).isEqualTo(group.address());
               assertThat(best.source()).isEqualTo(RecoveryReport.Source.COMPLETE);
               assertThat(List.of(best.bytes(), best.lastIndex())).allMatch(number -> number > 0);

@@ -144,12 +144,7 @@ public final class Survey {
                                 .count())));
     long most = readers.values().stream().max(Comparator.naturalOrder()).orElse(0L);
     return nodes.keySet().stream()
-        .filter(
-            node -> {
-              NodeStatus.Activity its = nodes.get(node);
-              boolean isOlder = its.archiveId() == 0 && !its.archiveProof().isEmpty();
-              return !isOlder && readers.getOrDefault(its.archiveId(), 0L) < most;
-            })
+        .filter(node -> readers.getOrDefault(nodes.get(node).archiveId(), 0L) < most)
         .sorted(Placement.BY_NAME)
         .toList();
   }
