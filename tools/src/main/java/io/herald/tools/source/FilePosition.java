@@ -3,10 +3,10 @@ package io.herald.tools.source;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 
 /**
- * How much of a file has been stored, as recorded in the positions file. Fields that older versions
- * did not write are 0 or null.
+ * How much of a file has been stored, as recorded in the positions file.
  *
  * @param path where the file was last seen, encoded by {@link #text}
  * @param key the device and inode
@@ -42,10 +42,14 @@ record FilePosition(
     Map<String, Long> joined) {
   private static final String URI_START = "file:";
 
+  FilePosition {
+    Objects.requireNonNull(log);
+    Objects.requireNonNull(tail);
+    Objects.requireNonNull(joined);
+  }
+
   Fingerprint fingerprint() {
-    return new Fingerprint(
-        new Fingerprint.Range(headBytes, headBytes, headCrc),
-        tail == null ? Fingerprint.Range.NONE : tail);
+    return new Fingerprint(new Fingerprint.Range(headBytes, headBytes, headCrc), tail);
   }
 
   /**

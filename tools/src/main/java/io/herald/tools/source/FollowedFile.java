@@ -21,7 +21,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 import java.util.zip.CRC32;
 
 /**
@@ -33,13 +32,8 @@ import java.util.zip.CRC32;
  * </pre>
  */
 final class FollowedFile {
-  /**
-   * The key prefix for a file that no longer has an inode. The other two prefixes were written by
-   * older versions.
-   */
+  /** The key prefix for a file that no longer has an inode. */
   private static final String FORMER = "former-";
-
-  private static final Pattern WITHOUT_INODE = Pattern.compile("(former|truncated|replaced)-.*");
 
   /**
    * The number of recently read bytes that are retained in order to recognize a slightly shorter
@@ -109,7 +103,7 @@ final class FollowedFile {
   private FollowedFile(Target target, String key, String id, Path path, Path log, long offset) {
     this.target = target;
     this.key = key;
-    this.isFormer = WITHOUT_INODE.matcher(key).matches();
+    this.isFormer = key.startsWith(FORMER);
     this.id = id;
     this.path = path;
     this.log = log;
@@ -132,12 +126,12 @@ final class FollowedFile {
 
   /** Resumes a file that an earlier process was reading, last seen at {@code path}. */
   static FollowedFile of(Target target, FilePosition position, Path path) {
-    Path log = FilePosition.path(position.log() == null ? position.path() : position.log());
+    Path log = FilePosition.path(position.log());
     FollowedFile file =
         new FollowedFile(target, position.key(), position.id(), path, log, position.offset());
     file.fingerprint = position.fingerprint();
     file.gzipTrailer = position.gzipTrailer();
-    file.joined.putAll(position.joined() == null ? Map.of() : position.joined());
+    file.joined.putAll(position.joined());
     file.isComplete = position.complete();
     file.born = position.born();
     file.seen = Instant.ofEpochMilli(position.seen());
@@ -300,9 +294,6 @@ final class FollowedFile {
     }
     isComplete &= gzipTrailer == 0; // a changed trailer means that data was appended
     gzipTrailer = isComplete ? trailer : 0;
-    if (!isCompressed && fingerprint.tail().bytes() == 0 && readTo > 0) {
-      fingerprint = Fingerprint.of(text, readTo); // positions from older versions have no tail
-    }
     return true;
   }
 

@@ -9,8 +9,10 @@ import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.testkit.CapturedLog;
@@ -546,36 +548,14 @@ class FollowedFilesTest {
   }
 
   @Test
-  void positionsOfOlderVersionsAreUnderstood() throws IOException {
-    FollowedFiles before = follow("app.log", false);
+  void anIncompletePositionIsRejected() throws IOException {
+    FollowedFiles files = follow("app.log", false);
     write("app.log", "1\n");
-    lines(before);
-    write("app.log", "2\n");
-    rename("app.log", "app.log.2");
-    write("app.log.1", "3\n");
-    write("app.log", "4\n");
-    FollowedFiles after = follow("app.log", false);
-    after.restore(
-        positions(
-            before,
-            position -> position.remove(List.of("log", "size", "tail", "gzipTrailer", "joined"))),
-        lastScan);
-    assertThat(lines(after)).containsExactly("2", "3", "4");
-  }
-
-  /** Older versions identify it by the NULs at its beginning. */
-  @Test
-  void anOlderPositionInAFileWithAHoleIsHonouredAndGetsATail() throws IOException {
-    FollowedFiles before = follow("app.log", false);
-    write("app.log", "\0".repeat(2_000) + "1\n");
-    lines(before);
-    FollowedFiles after = follow("app.log", false);
-    after.restore(positions(before, position -> position.remove("tail")), lastScan);
-    assertThat(lines(after)).isEmpty();
-
-    write("app.log.1", "\0".repeat(2_000) + "1\n2\n");
-    Files.writeString(directory.resolve("app.log"), "\0".repeat(2_004) + "3\n");
-    assertThat(lines(after)).containsExactly("2", "3");
+    lines(files);
+    for (String field : List.of("log", "tail", "joined")) {
+      assertThatThrownBy(() -> positions(files, position -> position.remove(field)))
+          .isInstanceOf(JsonProcessingException.class);
+    }
   }
 
   @Test
