@@ -91,14 +91,6 @@ final class HeraldCommand implements Runnable {
   /** The commands whose subcommands call a node. */
   private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "cluster");
 
-  /** What to do instead of each former command. */
-  private static final Map<String, String> REPLACED =
-      Map.of(
-          "cluster forget", "use herald cluster remove NODE",
-          "cluster replace", "start the new node, and then run herald cluster remove OLD",
-          "cluster detach",
-              "use herald cluster recover, with --standalone to get an embedded store");
-
   /** Flags of {@code herald start} that picocli handles and that are not settings. */
   private static final List<String> NOT_SETTINGS =
       List.of("--help", "-help", "-h", "--version", "-version", "--");
@@ -445,10 +437,6 @@ final class HeraldCommand implements Runnable {
   private static String unknown(CommandLine command, UnmatchedArgumentException unmatched) {
     String given = String.join(" ", unmatched.getUnmatched());
     String first = unmatched.getUnmatched().get(0);
-    String name = command.getCommandName() + " " + first;
-    if (REPLACED.containsKey(name)) {
-      return name + " no longer exists; " + REPLACED.get(name);
-    }
     boolean hasCommands = !command.getSubcommands().isEmpty();
     String what =
         hasCommands

@@ -656,12 +656,6 @@ class AdminCommandsTest {
   @Test
   void clusterCommandsExplainWhatTheyCannotDo() {
     Map.of(
-            "forget a",
-            "use herald cluster remove",
-            "replace a b",
-            "then run herald cluster remove",
-            "detach --data-path=d",
-            "use herald cluster recover",
             "remove typo",
             "no node has the name or address typo",
             "recover --lost=a",

@@ -25,7 +25,7 @@ class SuperviseIT {
 
   @Test
   void aKilledNodeIsRestartedSigtermStopsBothAndTheDataIsPrivate() throws Exception {
-    Files.createDirectories(directory.resolve("data/journal")); // readable, as from older versions
+    Files.createDirectories(directory.resolve("data/journal")); // world-readable
     try (Fork herald = start("200m").awaitLine("READY")) {
       ProcessHandle node = herald.child().orElseThrow();
       assertThat(node.destroyForcibly()).isTrue();

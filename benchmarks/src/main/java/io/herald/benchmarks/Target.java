@@ -60,16 +60,12 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
-  /**
-   * Tries {@code order-by} on a temporary topic. nsqd has no such endpoint (404), and an older
-   * Herald has no such setting (400).
-   */
+  /** Tries {@code order-by} on a temporary topic. nsqd has no such endpoint (404). */
   boolean hasOrderBy() throws IOException, InterruptedException {
     String topic = "bench-probe-" + System.nanoTime();
     int status = orderBy(topic, "channel", "key").statusCode();
     deleteTopic(topic);
-    return status != HttpURLConnection.HTTP_NOT_FOUND
-        && status != HttpURLConnection.HTTP_BAD_REQUEST;
+    return status != HttpURLConnection.HTTP_NOT_FOUND;
   }
 
   /** Creates a channel with this {@code order-by}; requires Herald and its HTTP port. */

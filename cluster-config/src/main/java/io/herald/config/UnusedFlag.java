@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * nsqd and nsqadmin flags that do not apply to Herald, and former Herald flags. They are accepted
- * with a warning that ends with their description.
+ * nsqd and nsqadmin flags that do not apply to Herald. They are accepted with a warning that ends
+ * with their description.
  */
 final class UnusedFlag {
   private static final String NO_SCAN = "Herald does not scan queues for expired messages";
@@ -30,7 +30,6 @@ final class UnusedFlag {
           tune(
               "nsqd-http-address",
               "start nsqd with --lookupd-tcp-address to make it appear in the console"),
-          tune("cluster-stable-after", "unreachable nodes are no longer removed from the cluster"),
           tune("statsd-counter-format", OWN_GRAPHS),
           tune("statsd-gauge-format", OWN_GRAPHS),
           tune("dev-static-dir", "it is only for nsqadmin development"),

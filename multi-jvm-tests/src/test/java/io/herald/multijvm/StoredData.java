@@ -23,8 +23,8 @@ import java.util.stream.Stream;
 import java.util.zip.ZipInputStream;
 
 /**
- * An archive of what an earlier build stored. Nodes read it at the time at which it was written, so
- * that its delays, deduplication keys and retention periods do not end as the years pass.
+ * An archive of what a release stored. Nodes read it at the time at which it was written, so that
+ * its delays, deduplication keys and retention periods do not end as the years pass.
  *
  * @param clockOffset what the nodes add to the machine's clock
  */

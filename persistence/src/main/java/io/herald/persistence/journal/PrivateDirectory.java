@@ -29,10 +29,9 @@ public final class PrivateDirectory {
   private PrivateDirectory() {}
 
   /**
-   * Creates a directory that only this user can access. An existing world-accessible directory, as
-   * created by older versions, is restricted to its owner. A directory that is only
-   * group-accessible is assumed to be intentional and left unchanged. Anyone who can enter the
-   * directory can read files by guessing their names.
+   * Creates a directory that only this user can access. An existing world-accessible directory is
+   * restricted to its owner. A directory that is only group-accessible is assumed to be intentional
+   * and left unchanged. Anyone who can enter the directory can read files by guessing their names.
    */
   public static void create(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {

@@ -11,7 +11,7 @@ import io.herald.persistence.cursor.OffsetRanges;
  * @param bytes the object's size, which is compressed; 0 if the segment is not archived
  * @param isEvicted whether the local copy has been deleted. It is recorded afterwards, so the local
  *     copy of any archived segment may be missing
- * @param archiveId the ID of the archive that the object was uploaded to; 0 in older data
+ * @param archiveId the ID of the archive that the object was uploaded to; 0 if unknown
  * @param loss the part of the object that an operator has declared lost
  */
 public record ArchivedCopy(

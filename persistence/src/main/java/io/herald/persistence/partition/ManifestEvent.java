@@ -93,7 +93,7 @@ public sealed interface ManifestEvent {
   /**
    * A channel starts reading at {@code startOffset}.
    *
-   * @param revision the latest topic revision that the partition had seen; 0 in older data
+   * @param revision the latest topic revision that the partition had seen
    */
   record ChannelOpened(ChannelName channel, long startOffset, long revision)
       implements ManifestEvent {}

@@ -6,7 +6,7 @@ import java.util.List;
  * When and where a durable channel was created.
  *
  * @param revision the topic's first revision after the creation was requested. It distinguishes the
- *     channel from a deleted one with the same name; 0 if there can be none, and in older data
+ *     channel from a deleted one with the same name; 0 if there can be none
  * @param from the first offset in each partition; empty = the next message. If it is not empty, a
  *     partition that it lacks starts at its oldest message
  */
