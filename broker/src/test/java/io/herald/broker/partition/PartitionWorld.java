@@ -311,7 +311,8 @@ public final class PartitionWorld implements AutoCloseable {
             new TopicSpec(1, isOrdered),
             TopicConfig.NONE,
             state.revision() + 1,
-            Map.of()));
+            Map.of(),
+            state.recoveredMillis()));
   }
 
   /** Starts the partition with a state of its topic, which may be outdated. */
@@ -351,7 +352,8 @@ public final class PartitionWorld implements AutoCloseable {
             state.spec(),
             config,
             state.revision() + 1,
-            state.origins());
+            state.origins(),
+            state.recoveredMillis());
     apply(new PartitionRequest.AwaitPartition(0));
   }
 

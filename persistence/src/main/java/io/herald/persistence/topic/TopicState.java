@@ -36,6 +36,8 @@ import java.util.TreeSet;
  * @param revision orders two states of the same topic. It counts the events, and skips ahead in a
  *     recovery
  * @param origins those of the channels, unless they are {@link ChannelOrigin#NONE}
+ * @param recoveredMillis the time of the last recovery, in epoch milliseconds; 0 if there was none.
+ *     Like the revision, it outlasts a deletion
  */
 public record TopicState(
     Phase phase,
@@ -45,7 +47,8 @@ public record TopicState(
     TopicSpec spec,
     TopicConfig config,
     long revision,
-    Map<ChannelName, ChannelOrigin> origins) {
+    Map<ChannelName, ChannelOrigin> origins,
+    long recoveredMillis) {
 
   public enum Phase {
     /** There is no such topic. */
@@ -58,7 +61,7 @@ public record TopicState(
 
   public static final TopicState NONE =
       new TopicState(
-          Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0, Map.of());
+          Phase.NONE, 0, Set.of(), false, TopicSpec.UNSPECIFIED, TopicConfig.NONE, 0, Map.of(), 0);
 
   private static final String PERSISTENCE_ID_PREFIX = "topic|";
 
@@ -89,26 +92,28 @@ public record TopicState(
     return phase == Phase.LIVE;
   }
 
-  /**
-   * Roughly the time of the last {@link #recoveredAt}, in epoch milliseconds; near 0 if there was
-   * none.
-   */
-  public long recoveredMillis() {
-    return revision / REVISIONS_PER_MILLI;
-  }
-
   /** Whether a recovery at this time, in epoch milliseconds, may have undone later changes. */
   public boolean predates(long recoveryMillis) {
-    return Math.max(incarnation, recoveredMillis()) < recoveryMillis;
+    return Math.max(incarnation, recoveredMillis) < recoveryMillis;
   }
 
   /**
    * This state with other partitions, and a revision above all that a recovery at this time may
-   * have lost.
+   * have lost. Gateways and partitions that have seen a lost revision ignore lower ones, and only
+   * the clock bounds what they have seen.
    */
   public TopicState recoveredAt(long millis, TopicSpec found) {
     long next = Math.max(revision + 1, millis * REVISIONS_PER_MILLI);
-    return new TopicState(phase, incarnation, channels, paused, found, config, next, origins);
+    return new TopicState(
+        phase,
+        incarnation,
+        channels,
+        paused,
+        found,
+        config,
+        next,
+        origins,
+        Math.max(recoveredMillis, millis));
   }
 
   public ChannelOrigin origin(ChannelName channel) {
@@ -152,7 +157,8 @@ public record TopicState(
           chosen,
           TopicConfig.NONE,
           revision + 1,
-          Map.of());
+          Map.of(),
+          recoveredMillis);
     }
     if (event instanceof TopicEvent.TopicRecovered recovered) {
       return recovered.state();
@@ -165,11 +171,27 @@ public record TopicState(
     }
     if (event instanceof PartitionsAdded || event == TopicEvent.OverflowAdded.INSTANCE) {
       return new TopicState(
-          phase, incarnation, channels, paused, spec.apply(event), config, revision + 1, origins);
+          phase,
+          incarnation,
+          channels,
+          paused,
+          spec.apply(event),
+          config,
+          revision + 1,
+          origins,
+          recoveredMillis);
     }
     if (event instanceof TopicPaused topicPaused) {
       return new TopicState(
-          phase, incarnation, channels, topicPaused.paused(), spec, config, revision + 1, origins);
+          phase,
+          incarnation,
+          channels,
+          topicPaused.paused(),
+          spec,
+          config,
+          revision + 1,
+          origins,
+          recoveredMillis);
     }
     if (event instanceof TopicConfigured configured) {
       return withConfig(config.withTopic(config.topic().with(configured.values().byName())));
@@ -189,14 +211,23 @@ public record TopicState(
           spec,
           TopicConfig.NONE,
           revision + 1,
-          Map.of());
+          Map.of(),
+          recoveredMillis);
     }
     throw new AssertionError("unhandled " + event);
   }
 
   TopicState withConfig(TopicConfig changed) {
     return new TopicState(
-        phase, incarnation, channels, paused, spec, changed, revision + 1, origins);
+        phase,
+        incarnation,
+        channels,
+        paused,
+        spec,
+        changed,
+        revision + 1,
+        origins,
+        recoveredMillis);
   }
 
   private TopicState withChannel(ChannelCreated created) {
@@ -229,6 +260,7 @@ public record TopicState(
         spec,
         theirConfig,
         revision + 1,
-        Collections.unmodifiableSortedMap(theirOrigins));
+        Collections.unmodifiableSortedMap(theirOrigins),
+        recoveredMillis);
   }
 }

@@ -39,7 +39,8 @@ class TopicRecordsTest extends GoldenFilesTest {
         entry("TopicDeleted", TopicDeleted.INSTANCE),
         entry(
             "TopicRecovered",
-            new TopicEvent.TopicRecovered(live(Set.of(A), false, TopicSpec.of(2)))),
+            new TopicEvent.TopicRecovered(
+                live(Set.of(A), false, TopicSpec.of(2)).recoveredAt(9, TopicSpec.of(2)))),
         entry("TopicConfigured", new TopicConfigured(VALUES)),
         entry("ChannelConfigured", new ChannelConfigured(A, SettingValues.NONE)),
         entry(
@@ -50,7 +51,7 @@ class TopicRecordsTest extends GoldenFilesTest {
 
   private static TopicState live(Set<ChannelName> channels, boolean paused, TopicSpec spec) {
     return new TopicState(
-        Phase.LIVE, 1_800_000_000_000L, channels, paused, spec, TopicConfig.NONE, 5, Map.of());
+        Phase.LIVE, 1_800_000_000_000L, channels, paused, spec, TopicConfig.NONE, 5, Map.of(), 0);
   }
 
   TopicRecordsTest() {
@@ -78,7 +79,7 @@ class TopicRecordsTest extends GoldenFilesTest {
     assertThat(created)
         .isEqualTo(
             new TopicState(
-                Phase.LIVE, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 1, Map.of()));
+                Phase.LIVE, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 1, Map.of(), 0));
     TopicState used =
         created
             .apply(new ChannelCreated(B))
@@ -88,7 +89,15 @@ class TopicRecordsTest extends GoldenFilesTest {
     assertThat(used)
         .isEqualTo(
             new TopicState(
-                Phase.LIVE, 7, Set.of(A, B), true, TopicSpec.of(3), TopicConfig.NONE, 5, Map.of()));
+                Phase.LIVE,
+                7,
+                Set.of(A, B),
+                true,
+                TopicSpec.of(3),
+                TopicConfig.NONE,
+                5,
+                Map.of(),
+                0));
     assertThat(used.channels()).containsExactly(A, B);
     assertThat(used.apply(new PartitionsAdded(5, true)))
         .isEqualTo(
@@ -100,7 +109,8 @@ class TopicRecordsTest extends GoldenFilesTest {
                 new TopicSpec(5, false, 3, false, false),
                 TopicConfig.NONE,
                 6,
-                Map.of()));
+                Map.of(),
+                0));
     assertThat(used.apply(new ChannelDeleted(B)).channels()).containsExactly(A);
     assertThat(used.apply(new TopicPaused(false)).paused()).isFalse();
     assertThat(created.channels()).as("states never change").isEmpty();
@@ -110,17 +120,25 @@ class TopicRecordsTest extends GoldenFilesTest {
   void aRecreatedTopicInheritsNothing() {
     TopicState deleted =
         new TopicState(
-                Phase.LIVE, 7, Set.of(A), true, TopicSpec.of(3), TopicConfig.NONE, 3, Map.of())
+                Phase.LIVE, 7, Set.of(A), true, TopicSpec.of(3), TopicConfig.NONE, 3, Map.of(), 0)
             .apply(TopicDeleted.INSTANCE);
     assertThat(deleted)
         .isEqualTo(
             new TopicState(
-                Phase.DELETED, 7, Set.of(), false, TopicSpec.of(3), TopicConfig.NONE, 4, Map.of()));
+                Phase.DELETED,
+                7,
+                Set.of(),
+                false,
+                TopicSpec.of(3),
+                TopicConfig.NONE,
+                4,
+                Map.of(),
+                0));
     assertThat(deleted.isLive()).isFalse();
     assertThat(deleted.apply(new TopicCreated(8, TopicSpec.of(2))))
         .isEqualTo(
             new TopicState(
-                Phase.LIVE, 8, Set.of(), false, TopicSpec.of(2), TopicConfig.NONE, 5, Map.of()));
+                Phase.LIVE, 8, Set.of(), false, TopicSpec.of(2), TopicConfig.NONE, 5, Map.of(), 0));
   }
 
   @Test
@@ -138,6 +156,23 @@ class TopicRecordsTest extends GoldenFilesTest {
     assertThat(left.of(A).isEmpty()).isTrue();
     assertThat(left.of(B).isEmpty()).isFalse();
     assertThat(set.apply(TopicDeleted.INSTANCE).config()).isEqualTo(TopicConfig.NONE);
+  }
+
+  @Test
+  void onlyALaterRecoveryChangesTheRecoveryTime() {
+    TopicSpec spec = TopicSpec.of(1);
+    TopicState state = live(Set.of(), false, spec).recoveredAt(50, spec);
+    for (int round = 0; round < 200; round++) {
+      for (Object sample : samples().values()) {
+        if (sample instanceof TopicEvent event && !(event instanceof TopicEvent.TopicRecovered)) {
+          state = state.apply(event);
+        }
+      }
+    }
+    assertThat(state.recoveredMillis()).isEqualTo(50);
+    assertThat(state.recoveredAt(40, spec).recoveredMillis()).isEqualTo(50);
+    assertThat(state.recoveredAt(40, spec).revision()).isGreaterThan(state.revision());
+    assertThat(state.recoveredAt(60, spec).recoveredMillis()).isEqualTo(60);
   }
 
   @Test
