@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "f30650291292ec653773634a3878b69df825f885";
+  private static final String COMMIT = "1906b16757835fb9ee58dba5133e58b621124f5c";
 
   private static final List<String> MODULES =
       List.of(
