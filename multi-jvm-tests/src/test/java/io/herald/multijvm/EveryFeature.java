@@ -214,17 +214,17 @@ final class EveryFeature {
   void writeCursorSnapshot() throws Exception {
     create("cursor", "");
     publish("cursor", "before", "");
-    for (int n = 0; n < 505; n++) {
+    for (int n = 0; n < 600; n++) {
       http.change("/channel/seek?topic=cursor&channel=c&to=beginning");
       http.change("/channel/empty?topic=cursor&channel=c");
     }
     publish("cursor", "after", "");
   }
 
-  /** A replicated store takes a snapshot of a segment after 500 events. */
+  /** A replicated store takes a snapshot of a segment after 500 events, or later if it has keys. */
   void writeSegmentSnapshot() throws Exception {
     create("segment", "");
-    for (int n = 0; n < 505; n++) {
+    for (int n = 0; n < 600; n++) {
       post("/pub?topic=segment&once=" + n, "x");
     }
     publish("segment", "after", "");
