@@ -52,10 +52,9 @@ class OldDataTest {
 
   private static final String OLD_KEYSPACE = "old_keyspace";
 
-  /** These take a loss of data, a development version, or hundreds of flushes to write. */
+  /** These take a loss of data or hundreds of flushes to write. */
   private static final Set<String> ONLY_IN_GOLDEN_FILES =
       Set.of(
-          "ChannelPaused",
           "CursorRewound",
           "MessagesLost",
           "PartitionRestored",
@@ -162,23 +161,6 @@ class OldDataTest {
     }
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace); // as an upgrade does
     verifyAndRestart(data.atItsTime(onKeyspace(keyspace)));
-  }
-
-  /** Development versions stored a channel's pause in its cursors. */
-  @Test
-  void aPauseInACursorIsKeptUntilItEnds() throws Exception {
-    Path archive = StoredData.RESOURCES.resolve("paused-in-cursor.zip");
-    LaunchOptions node = StoredData.unpack(archive, dataPath(0)).atItsTime(embedded());
-    for (String paused : List.of("true", "false")) {
-      start(node);
-      http.awaitStoredCursors();
-      Await.until(
-          "paused is " + paused,
-          () -> http.channelStats("orders", "archive").path("paused").asText(),
-          paused::equals);
-      http.change("/channel/unpause?topic=orders&channel=archive");
-      stopLast();
-    }
   }
 
   private void verify(LaunchOptions... nodes) throws Exception {

@@ -8,10 +8,11 @@ import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.GroupState;
+import io.herald.persistence.replicated.raft.Proposal;
 import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
@@ -232,7 +233,7 @@ public final class Detachment {
     List<Integer> absent = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
       int holder = own.covering(group).orElse(group);
-      if (identity.map().keys().hasMessages(group)
+      if (KeySpace.hasMessages(group)
           && !own.founds(holder)
           && Files.notExists(files(holder))
           && ids.stream().noneMatch(id -> own.owns(holder, id))) {
@@ -247,9 +248,7 @@ public final class Detachment {
     DiskIdentity own = identity.current();
     List<Integer> groups = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
-      if (own.keysFor(group).hasMessages(group)
-          && own.covering(group).isEmpty()
-          && !absent.contains(group)) {
+      if (KeySpace.hasMessages(group) && own.covering(group).isEmpty() && !absent.contains(group)) {
         if (!acceptsDamage && !own.founds(group) && !own.recovering().contains(group)) {
           checkIsComplete(own, group);
         }
@@ -307,7 +306,7 @@ public final class Detachment {
         applied,
         entry -> {
           if (entry.index() > applied.index() && entry.proposal().isPresent()) {
-            apply(entry, applied.state(), new GroupKeys(identity, group));
+            apply(entry, new GroupKeys(identity, group));
           }
         });
   }
@@ -343,12 +342,12 @@ public final class Detachment {
     }
   }
 
-  private void apply(StoredEntry entry, GroupState state, GroupKeys keys) {
+  private void apply(StoredEntry entry, GroupKeys keys) {
     ByteBuffer content = entry.proposal().orElseThrow();
     try {
       // Maps are skipped, because they may not have been committed.
       List<CompletableFuture<?>> all =
-          state.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
+          Proposal.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
           .exceptionally(refused -> null) // duplicates; the store records all other failures
