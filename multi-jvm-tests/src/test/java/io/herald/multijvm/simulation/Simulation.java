@@ -152,7 +152,7 @@ public final class Simulation {
     turn = first;
     first.start();
     awaitEnd();
-    for (Carrier each : carriers) {
+    for (Carrier each : List.copyOf(carriers)) {
       turn = each;
       LockSupport.unpark(each);
       each.join();
@@ -391,6 +391,9 @@ public final class Simulation {
     public void kill() {
       isAlive = false;
       if (host == this) {
+        // It may hold locks that the others need to unwind, so its thread must end first.
+        carriers.remove(turn);
+        carriers.add(0, turn);
         block();
       }
     }
