@@ -1,7 +1,7 @@
 package io.herald.apps;
 
 import io.herald.cluster.membership.ReplicaSummary;
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
 import io.herald.http.response.ClusterResponse;

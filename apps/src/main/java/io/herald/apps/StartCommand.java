@@ -2,7 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
 import io.herald.config.SettingException;

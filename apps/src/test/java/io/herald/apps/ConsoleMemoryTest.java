@@ -2,8 +2,8 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.Endpoint;
-import io.herald.config.HeapBudget;
 import io.herald.config.SettingsLoader;
 import java.net.URI;
 import java.net.http.HttpClient;

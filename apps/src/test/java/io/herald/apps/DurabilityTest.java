@@ -2,7 +2,7 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.NsqConnection;

@@ -46,7 +46,7 @@ public record NodeSettings(
   static final Setting<String> LOG_PREFIX =
       Setting.ofNsqd("log-prefix", TEXT, "[herald] ").describedAs("Prefix for each log line.");
 
-  /** Where {@link NodeClock} stores the time. */
+  /** Where the node's clock stores the time. */
   public Path clockFile() {
     return dataPath.resolve("clock");
   }

@@ -12,7 +12,7 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.HttpSettings;
 import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;

@@ -1,7 +1,7 @@
 package io.herald.console;
 
 import io.herald.broker.Broker;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.http.access.BearerToken;

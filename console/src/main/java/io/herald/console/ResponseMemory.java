@@ -2,7 +2,7 @@ package io.herald.console;
 
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.HttpRequest;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.http.response.HttpError;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

@@ -1,6 +1,6 @@
 package io.herald.console;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.http.BoundedBody;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.http.ResponseDeadline;

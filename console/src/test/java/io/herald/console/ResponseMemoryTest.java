@@ -3,7 +3,7 @@ package io.herald.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.http.response.HttpError;
 import org.junit.jupiter.api.Test;
 

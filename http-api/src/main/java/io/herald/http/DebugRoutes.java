@@ -4,7 +4,7 @@ import static io.herald.http.route.Access.ADMIN_NODE;
 
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.request.Cancellation.Signal;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;

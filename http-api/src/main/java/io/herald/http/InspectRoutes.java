@@ -40,7 +40,7 @@ import io.herald.broker.request.ShowConfig;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.membership.ReplicaReport;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;

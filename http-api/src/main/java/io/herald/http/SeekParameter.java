@@ -1,7 +1,7 @@
 package io.herald.http;
 
 import io.herald.broker.seek.SeekTarget;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;

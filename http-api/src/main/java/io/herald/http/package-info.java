@@ -12,8 +12,9 @@
  * <p>A connection that only publishes is served by {@link
  * io.herald.http.server.FastPathConnection}, which bypasses all of this and passes its messages
  * straight to the broker. Any other publish takes the full path: {@link
- * io.herald.http.PublishRoutes} waits for memory in {@link io.herald.config.ClientMemory}, splits
- * the body into messages as it arrives, and passes them to {@link io.herald.broker.Broker#publish}.
+ * io.herald.http.PublishRoutes} waits for memory in {@link io.herald.cluster.runtime.ClientMemory},
+ * splits the body into messages as it arrives, and passes them to {@link
+ * io.herald.broker.Broker#publish}.
  *
  * <p>Callers are checked first, even before the path: each route declares its {@link
  * io.herald.http.route.Access}, and {@link io.herald.http.route.HttpGate} compares it with the

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdOutputStream;
-import io.herald.config.ClientMemory;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.testkit.Await;
 import java.io.ByteArrayOutputStream;

@@ -3,7 +3,7 @@ package io.herald.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.TopicStats;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.util.List;

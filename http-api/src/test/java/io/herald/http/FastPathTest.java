@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.node.Rejections;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.http.server.RequestFramingTest;
 import io.herald.testkit.Await;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.herald.cluster.node.Rejections;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
 import java.io.IOException;

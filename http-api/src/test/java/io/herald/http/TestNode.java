@@ -6,7 +6,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections.Port;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;

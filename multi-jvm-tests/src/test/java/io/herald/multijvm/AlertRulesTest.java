@@ -10,7 +10,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.Stuck;
 import io.herald.cluster.node.Rejections;
-import io.herald.config.Incident;
+import io.herald.cluster.runtime.Incident;
 import io.herald.testkit.Programs;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package io.herald.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.apps.Main;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,6 @@
 package io.herald.persistence;
 
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.EmbeddedStore;

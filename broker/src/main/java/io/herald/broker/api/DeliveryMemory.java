@@ -1,7 +1,7 @@
 package io.herald.broker.api;
 
-import io.herald.config.HeapBudget;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.name.TopicName;
 import java.util.concurrent.TimeUnit;
 

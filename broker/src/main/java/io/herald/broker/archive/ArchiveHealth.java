@@ -2,7 +2,7 @@ package io.herald.broker.archive;
 
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.protocol.retry.LogLimit;

@@ -13,7 +13,7 @@ import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.request.StoredCursor;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;

@@ -1,7 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.delivery.ChannelLedger;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 
 /**
  * Lets a ledger correct due times that are too far in the future, but only while the clock is

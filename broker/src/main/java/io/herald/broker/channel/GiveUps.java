@@ -7,7 +7,7 @@ import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.Discards;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.Printable;

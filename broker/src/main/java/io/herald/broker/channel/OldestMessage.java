@@ -4,7 +4,7 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;

@@ -13,7 +13,7 @@ import io.herald.broker.delivery.LedgerView.Ordering;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.retry.LogLimit;

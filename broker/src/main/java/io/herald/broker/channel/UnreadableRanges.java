@@ -3,7 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.ReadReply;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;

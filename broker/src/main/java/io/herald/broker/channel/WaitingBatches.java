@@ -1,8 +1,8 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.delivery.KeyOrder;
-import io.herald.config.HeapBudget;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.TopicName;

@@ -10,7 +10,7 @@ import io.herald.broker.auth.AuthServers;
 import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientStats;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Sub;

@@ -1,7 +1,7 @@
 package io.herald.broker.connection;
 
 import io.herald.broker.request.Cancellation;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import java.time.Duration;
 
 /**

@@ -1,6 +1,6 @@
 package io.herald.broker.connection;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.name.TopicName;

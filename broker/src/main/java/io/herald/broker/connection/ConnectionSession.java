@@ -39,7 +39,7 @@ import io.herald.broker.transport.SnappyLayer;
 import io.herald.broker.transport.TlsLayer;
 import io.herald.broker.transport.TransportLayer;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Cls;

@@ -6,7 +6,7 @@ import akka.actor.typed.ActorSystem;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.broker.api.ConnectionMessage;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Map;

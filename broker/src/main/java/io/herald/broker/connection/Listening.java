@@ -1,6 +1,6 @@
 package io.herald.broker.connection;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.retry.LogLimit;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;

@@ -1,8 +1,8 @@
 package io.herald.broker.connection;
 
+import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.ByteSize;
-import io.herald.config.ClientMemory;
-import io.herald.config.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ProtocolException;

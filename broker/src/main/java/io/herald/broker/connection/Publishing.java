@@ -20,7 +20,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;

@@ -18,7 +18,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;

@@ -11,7 +11,7 @@ import akka.stream.javadsl.RunnableGraph;
 import io.herald.broker.loop.EventLoops;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.OpenFileLimit;
 import io.herald.lookup.tcp.PendingConnections;
 import io.herald.protocol.error.ErrorCode;

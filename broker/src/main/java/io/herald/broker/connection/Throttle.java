@@ -4,8 +4,8 @@ import io.herald.broker.limit.Demand;
 import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
 import io.herald.broker.publish.PublishAdmission;
-import io.herald.config.ClientMemory;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish;
 import java.util.concurrent.ThreadLocalRandom;
 

@@ -2,7 +2,7 @@ package io.herald.broker.history;
 
 import akka.Done;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;

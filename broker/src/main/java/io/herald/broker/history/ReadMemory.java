@@ -1,9 +1,9 @@
 package io.herald.broker.history;
 
-import io.herald.config.HeapBudget;
-import io.herald.config.HeapBudget.Reservation;
-import io.herald.config.HeapBudget.WaitQueue;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget.Reservation;
+import io.herald.cluster.runtime.HeapBudget.WaitQueue;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.TopicName;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.herald.broker.history;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
 import java.util.function.LongPredicate;

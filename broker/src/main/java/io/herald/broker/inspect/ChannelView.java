@@ -7,7 +7,7 @@ import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.stats.ClientStats;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.name.ChannelName;

@@ -8,7 +8,7 @@ import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;

@@ -5,7 +5,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageId;
 import java.util.List;
 

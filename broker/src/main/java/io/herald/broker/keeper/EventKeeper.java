@@ -23,7 +23,7 @@ import akka.persistence.typed.javadsl.SignalHandler;
 import io.herald.broker.loop.FairScheduler;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.protocol.retry.Backoff;

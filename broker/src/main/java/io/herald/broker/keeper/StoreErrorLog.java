@@ -1,6 +1,6 @@
 package io.herald.broker.keeper;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;

@@ -1,6 +1,6 @@
 package io.herald.broker.limit;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package io.herald.broker.limit;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageFrame;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -3,8 +3,8 @@ package io.herald.broker.limit;
 import static java.util.stream.Collectors.groupingBy;
 
 import io.herald.cluster.membership.PublishUsage;
-import io.herald.config.HeapBudget;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;

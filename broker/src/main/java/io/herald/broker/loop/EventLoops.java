@@ -2,8 +2,8 @@ package io.herald.broker.loop;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.BrokerSettings;
-import io.herald.config.NodeRuntime;
 import io.herald.config.SocketApi;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;

@@ -1,6 +1,6 @@
 package io.herald.broker.loop;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.FastThreadLocal;
 import java.lang.ref.WeakReference;

@@ -5,7 +5,7 @@ import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.cluster.routing.RemoteWatch;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;

@@ -1,9 +1,9 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.config.HeapBudget;
-import io.herald.config.NodeClock;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;

@@ -1,6 +1,7 @@
 package io.herald.broker.partition;
 
-import io.herald.config.NodeClock;
+import io.herald.broker.capacity.DiskPressure;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.StoreSettings;
 
 /**

@@ -5,7 +5,7 @@ import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
 import io.herald.broker.request.Cancellation;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
 import java.util.ArrayDeque;

@@ -1,7 +1,7 @@
 package io.herald.broker.partition;
 
 import io.herald.cluster.leadership.TopicOrPartition;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.StoreSettings;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;

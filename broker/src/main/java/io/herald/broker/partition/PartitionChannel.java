@@ -3,7 +3,7 @@ package io.herald.broker.partition;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.channel.ChannelSpec;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;

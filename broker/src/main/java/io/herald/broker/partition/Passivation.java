@@ -4,7 +4,7 @@ import io.herald.broker.api.PartitionProtocol.Passivate;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.TopicOrPartition;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;

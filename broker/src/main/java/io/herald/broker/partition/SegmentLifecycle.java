@@ -1,12 +1,14 @@
 package io.herald.broker.partition;
 
+import io.herald.broker.capacity.DiskKeeper;
+import io.herald.broker.capacity.DiskKeeper.Report;
+import io.herald.broker.capacity.DiskPressure;
+import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.Retention;
-import io.herald.broker.partition.DiskKeeper.Report;
-import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Plan;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.Segment;
 import java.util.List;
 import java.util.Optional;
@@ -176,7 +178,7 @@ final class SegmentLifecycle {
   }
 
   /** Carries out the plan for a pressure, and then reports the result. */
-  void relieve(TopicPartition.DiskLow low) {
+  void relieve(DiskKeeper.DiskLow low) {
     Plan plan = plan(low.pressure(), Optional.empty());
     boolean isEviction = low.pressure().step() == Step.EVICT;
     List<Segment> affected =

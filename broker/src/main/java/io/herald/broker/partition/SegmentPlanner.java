@@ -1,9 +1,11 @@
 package io.herald.broker.partition;
 
+import io.herald.broker.capacity.DiskKeeper;
+import io.herald.broker.capacity.DiskPressure;
+import io.herald.broker.capacity.DiskPressure.Reclaimable;
+import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.SegmentAges;
-import io.herald.broker.partition.DiskPressure.Reclaimable;
-import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageBatch;
 import java.util.ArrayList;
 import java.util.List;

@@ -37,6 +37,8 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.capacity.DiskKeeper;
+import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.channel.Channel;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
@@ -57,7 +59,7 @@ import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.MessageTimes;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.leadership.Ownership;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
@@ -91,17 +93,6 @@ import java.util.function.Consumer;
  * <p>The manifest and the segments survive a restart; everything else is rebuilt from them.
  */
 public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
-
-  /** A disk is filling up. The partition replies with a {@link DiskKeeper.Report}. */
-  record DiskLow(int round, DiskPressure pressure, ActorRef<DiskKeeper.Command> replyTo)
-      implements Command {}
-
-  /**
-   * Sent when {@link DiskKeeper} has deleted all it can for a partition that had no space to write.
-   */
-  enum DiskChecked implements Command {
-    INSTANCE
-  }
 
   /** A channel has stopped as requested. */
   record ChannelStopped(ChannelName channel) implements Command {}
@@ -350,9 +341,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       passivation.handle(passivate);
     } else if (command == KeepAlive.INSTANCE) {
       passivation.used();
-    } else if (command instanceof DiskLow low) {
+    } else if (command instanceof DiskKeeper.DiskLow low) {
       lifecycle.relieve(low);
-    } else if (command == DiskChecked.INSTANCE) {
+    } else if (command == DiskKeeper.DiskChecked.INSTANCE) {
       onDiskChecked();
     } else if (command instanceof HandOff handOver) {
       onHandOff(() -> handOver.replyTo().tell(Done.getInstance()));

@@ -1,7 +1,7 @@
 package io.herald.broker.partition;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ChannelSettings;
-import io.herald.config.NodeClock;
 import java.time.Duration;
 import java.util.function.LongBinaryOperator;
 import java.util.function.LongPredicate;

@@ -1,6 +1,6 @@
 package io.herald.broker.shard;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.GoDuration;
 import java.time.Duration;

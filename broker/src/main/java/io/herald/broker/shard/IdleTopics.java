@@ -10,7 +10,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.partition.TopicContext;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;

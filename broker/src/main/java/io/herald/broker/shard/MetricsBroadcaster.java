@@ -8,7 +8,7 @@ import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.MetricsSample;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.util.List;
 import java.util.function.Supplier;
 import org.slf4j.LoggerFactory;

@@ -11,7 +11,7 @@ import io.herald.broker.request.OrderingRules;
 import io.herald.broker.shard.PartitionEntity.Inspected;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;

@@ -26,7 +26,7 @@ import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
 import io.herald.broker.api.Subscriber;
 import io.herald.cluster.node.NodeActors;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

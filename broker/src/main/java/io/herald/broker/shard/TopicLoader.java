@@ -16,7 +16,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.cluster.leadership.TopicOrPartition;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;

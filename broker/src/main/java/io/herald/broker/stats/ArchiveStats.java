@@ -1,6 +1,6 @@
 package io.herald.broker.stats;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;

@@ -3,7 +3,7 @@ package io.herald.broker.stats;
 import io.herald.broker.limit.PublishTraffic;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.cluster.node.Rejections;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;

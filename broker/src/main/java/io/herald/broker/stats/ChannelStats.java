@@ -1,7 +1,7 @@
 package io.herald.broker.stats;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.BrokerSettings;
-import io.herald.config.NodeClock;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;

@@ -1,6 +1,6 @@
 package io.herald.broker.stats;
 
-import io.herald.config.Incident;
+import io.herald.cluster.runtime.Incident;
 import java.util.EnumMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;

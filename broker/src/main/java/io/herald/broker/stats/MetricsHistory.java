@@ -3,8 +3,8 @@ package io.herald.broker.stats;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
-import io.herald.config.NodeClock;
-import io.herald.config.RandomName;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.RandomName;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,6 +1,6 @@
 package io.herald.broker.stats;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.HashSet;

@@ -1,6 +1,6 @@
 package io.herald.broker.tls;
 
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.TlsSettings;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -15,7 +15,7 @@ import io.herald.broker.request.Reconfiguration.AdoptChannels;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
 import io.herald.protocol.name.ChannelName;

@@ -6,7 +6,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.BrokerException;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;

@@ -1,6 +1,6 @@
 package io.herald.broker.transport;
 
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;

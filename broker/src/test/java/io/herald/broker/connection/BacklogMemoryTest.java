@@ -11,7 +11,7 @@ import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.request.Settlement;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.protocol.name.TopicName;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -9,7 +9,7 @@ import ch.qos.logback.classic.Level;
 import io.herald.broker.api.ConnectionMessage.TopicExpanded;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.cluster.node.Rejections;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.CapturedLog;

@@ -18,7 +18,7 @@ import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.wire.FrameSlice;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.Settings;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;

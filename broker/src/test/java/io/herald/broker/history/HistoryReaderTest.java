@@ -15,7 +15,7 @@ import akka.stream.snapshot.MaterializerState;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.stats.ArchiveStats;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;

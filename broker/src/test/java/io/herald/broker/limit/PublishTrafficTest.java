@@ -7,7 +7,7 @@ import io.herald.broker.limit.LoudestPublishers.Loud;
 import io.herald.broker.limit.TopicTraffic.Counts;
 import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict.Kind;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.TopicName;

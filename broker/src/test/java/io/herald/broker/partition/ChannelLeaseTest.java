@@ -7,6 +7,8 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.capacity.DiskKeeper;
+import io.herald.broker.capacity.DiskPressure;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
@@ -108,7 +110,7 @@ class ChannelLeaseTest {
       ownership.valid(false);
       TestProbe<DiskKeeper.Command> keeper = world.kit.createTestProbe();
       world.tell(
-          new TopicPartition.DiskLow(
+          new DiskKeeper.DiskLow(
               1, new DiskPressure(DiskPressure.Step.DELETE, Long.MAX_VALUE, 1), keeper.ref()));
       keeper.expectTerminated(world.partition(), TIMEOUT);
       assertThat(world.storedLogs()).contains(world.id.segmentPersistenceId(1));

@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.capacity.DiskKeeper;
+import io.herald.broker.capacity.DiskPressure;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException;
@@ -401,7 +403,7 @@ class ChannelSeekTest {
     var pressure = new DiskPressure(DiskPressure.Step.COMPACT, Long.MAX_VALUE, Long.MAX_VALUE);
     Runnable backToBack =
         () -> {
-          world.tell(new TopicPartition.DiskLow(1, pressure, diskKeeper.ref()));
+          world.tell(new DiskKeeper.DiskLow(1, pressure, diskKeeper.ref()));
           world.tell(new PartitionProtocol.Ask(seek, world.store().revision(), replyTo.ref()));
         };
     world.tell(new TopicPartition.Resumed(backToBack));

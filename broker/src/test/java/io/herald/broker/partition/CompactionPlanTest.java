@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.capacity.DiskPressure;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
 import io.herald.broker.partition.SegmentPlanner.Archive;

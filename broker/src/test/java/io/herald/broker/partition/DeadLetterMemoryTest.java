@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.Settlement;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;

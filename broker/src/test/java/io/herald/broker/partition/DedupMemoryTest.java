@@ -3,7 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.name.TopicName;

@@ -4,6 +4,7 @@ import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.capacity.DiskKeeper;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.seek.FindPosition;

@@ -1,5 +1,6 @@
 package io.herald.broker.partition;
 
+import io.herald.broker.capacity.DiskPressure;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.SegmentAges;
 import io.herald.broker.partition.SegmentPlanner.Archive;

@@ -23,7 +23,7 @@ import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.Count;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageId;

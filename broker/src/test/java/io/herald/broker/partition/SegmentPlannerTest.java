@@ -2,10 +2,11 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.capacity.DiskPressure;
+import io.herald.broker.capacity.DiskPressure.Reclaimable;
+import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
-import io.herald.broker.partition.DiskPressure.Reclaimable;
-import io.herald.broker.partition.DiskPressure.Step;
 import io.herald.broker.partition.SegmentPlanner.Archive;
 import io.herald.broker.partition.SegmentPlanner.Compact;
 import io.herald.broker.partition.SegmentPlanner.Cursors;

@@ -1,6 +1,6 @@
 package io.herald.broker.partition;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;

@@ -2,7 +2,7 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;

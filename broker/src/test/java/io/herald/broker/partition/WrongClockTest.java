@@ -7,7 +7,7 @@ import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.stats.Count;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;

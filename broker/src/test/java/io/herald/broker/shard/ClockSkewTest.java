@@ -3,7 +3,7 @@ package io.herald.broker.shard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.SimulatedClock;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -83,8 +83,8 @@ class MessageSerializabilityTest {
           "PartitionProtocol$ChannelDeserted",
           "PartitionProtocol$ChannelInUse",
           "TopicPartition$ChannelStopped",
-          "TopicPartition$DiskLow",
-          "TopicPartition$DiskChecked",
+          "DiskKeeper$DiskLow",
+          "DiskKeeper$DiskChecked",
           "PartitionProtocol$Append", // sent in Appends
           "PartitionProtocol$Drain",
           "PartitionProtocol$HandOff",

@@ -5,7 +5,7 @@ import static io.herald.broker.stats.Discards.Reason.LOST;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.Discards.Source;
-import io.herald.config.Incident;
+import io.herald.cluster.runtime.Incident;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;

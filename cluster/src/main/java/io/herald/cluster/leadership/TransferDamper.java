@@ -1,6 +1,6 @@
 package io.herald.cluster.leadership;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;

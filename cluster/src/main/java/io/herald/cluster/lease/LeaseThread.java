@@ -1,7 +1,7 @@
 package io.herald.cluster.lease;
 
-import io.herald.config.DaemonThread;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;

@@ -1,6 +1,6 @@
 package io.herald.cluster.node;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Secrets;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.LogLimit;

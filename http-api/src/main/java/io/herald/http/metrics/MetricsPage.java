@@ -12,7 +12,7 @@ import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.node.Rejections.Series;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;

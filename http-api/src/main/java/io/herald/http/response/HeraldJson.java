@@ -14,7 +14,7 @@ import com.fasterxml.jackson.databind.cfg.EnumFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.broker.inspect.DescribePartition.Age;
 import io.herald.broker.wire.Shapes;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,7 +1,7 @@
 package io.herald.http.response;
 
 import com.fasterxml.jackson.core.util.ByteArrayBuilder;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 

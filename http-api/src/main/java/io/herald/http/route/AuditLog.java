@@ -1,6 +1,6 @@
 package io.herald.http.route;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Secrets;
 import java.time.Instant;
 import java.util.ArrayDeque;

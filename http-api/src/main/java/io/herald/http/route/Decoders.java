@@ -1,8 +1,8 @@
 package io.herald.http.route;
 
 import io.herald.broker.loop.FairScheduler;
-import io.herald.config.NodeClock;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;

@@ -8,7 +8,7 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.http.javadsl.model.headers.TimeoutAccess;
 import akka.util.ByteString;
 import io.herald.broker.request.BrokerException;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.Secrets;
 import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;

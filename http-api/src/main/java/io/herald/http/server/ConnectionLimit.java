@@ -1,6 +1,6 @@
 package io.herald.http.server;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.retry.LogLimit;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;

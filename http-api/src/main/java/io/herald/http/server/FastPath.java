@@ -1,8 +1,8 @@
 package io.herald.http.server;
 
 import io.herald.broker.Broker;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.BrokerSettings;
-import io.herald.config.ClientMemory;
 
 /**
  * The fast path for HTTP publishes, which are the bulk of a busy node's requests. Simple publishes

@@ -12,7 +12,7 @@ import io.herald.broker.api.FramedMessages;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.lookup.tcp.SocketName;

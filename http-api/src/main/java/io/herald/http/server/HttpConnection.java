@@ -10,7 +10,7 @@ import io.herald.broker.tls.HandshakeFailure;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.lookup.tcp.SocketName;
 import io.netty.buffer.Unpooled;

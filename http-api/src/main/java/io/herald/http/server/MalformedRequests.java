@@ -6,7 +6,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.scaladsl.model.ErrorInfo;
 import akka.http.scaladsl.model.StatusCode;
 import akka.http.scaladsl.settings.ServerSettings;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 

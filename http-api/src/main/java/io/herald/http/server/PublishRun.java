@@ -3,7 +3,7 @@ package io.herald.http.server;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.broker.api.FramedMessages;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;

@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import akka.stream.TLSProtocol.SessionBytes;
 import akka.util.ByteString;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.HexFormat;

@@ -4,7 +4,7 @@ import io.herald.broker.connection.ClientWatch;
 import io.herald.broker.connection.ClientWatch.Input;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;

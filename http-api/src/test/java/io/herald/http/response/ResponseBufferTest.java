@@ -3,7 +3,7 @@ package io.herald.http.response;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -2,7 +2,7 @@ package io.herald.http.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.ArrayList;
 import java.util.List;

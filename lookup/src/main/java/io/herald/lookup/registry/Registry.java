@@ -10,7 +10,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import akka.cluster.ddata.Key;
 import akka.cluster.ddata.typed.javadsl.Replicator;
 import io.herald.cluster.node.NodeId;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import java.time.Duration;
 import java.time.Instant;

@@ -18,7 +18,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
-import io.herald.config.ClientMemory;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.lookup.registry.LookupRegistry;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,7 +1,7 @@
 package io.herald.multijvm.model;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.ChannelHistory;

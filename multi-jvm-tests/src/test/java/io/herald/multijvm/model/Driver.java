@@ -1,6 +1,6 @@
 package io.herald.multijvm.model;
 
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.testkit.Await;

@@ -2,7 +2,7 @@ package io.herald.multijvm.model;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.Call.Outcome;

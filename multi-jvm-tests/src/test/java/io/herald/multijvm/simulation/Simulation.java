@@ -1,7 +1,7 @@
 package io.herald.multijvm.simulation;
 
-import io.herald.config.NodeClock;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.time.Instant;

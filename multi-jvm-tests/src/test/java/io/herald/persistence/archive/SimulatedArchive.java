@@ -1,7 +1,7 @@
 package io.herald.persistence.archive;
 
 import akka.actor.ClassicActorSystemProvider;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import java.io.IOException;

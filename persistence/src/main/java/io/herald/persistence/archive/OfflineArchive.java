@@ -1,8 +1,8 @@
 package io.herald.persistence.archive;
 
 import com.typesafe.config.ConfigFactory;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.ArchiveSettings;
-import io.herald.config.HeapBudget;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.herald.persistence.archive;
 
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.journal.LogBundleReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.herald.persistence.archive;
 
-import io.herald.config.NodeClock;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.protocol.text.GoDuration;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.herald.persistence.cassandra;
 
 import com.datastax.oss.driver.api.core.context.DriverContext;
 import com.datastax.oss.driver.api.core.time.TimestampGenerator;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.concurrent.atomic.AtomicLong;

@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
-import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

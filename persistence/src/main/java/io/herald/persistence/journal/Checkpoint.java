@@ -2,8 +2,8 @@ package io.herald.persistence.journal;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.herald.config.NodeRuntime;
-import io.herald.config.RandomName;
+import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.cluster.runtime.RandomName;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

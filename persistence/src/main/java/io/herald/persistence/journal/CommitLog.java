@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
-import io.herald.config.NodeRuntime;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;

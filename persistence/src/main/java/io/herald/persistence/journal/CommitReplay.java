@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.Incident;
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.Incident;
+import io.herald.cluster.runtime.NodeClock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

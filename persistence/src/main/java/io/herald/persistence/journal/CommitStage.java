@@ -1,8 +1,8 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
-import io.herald.config.NodeRuntime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

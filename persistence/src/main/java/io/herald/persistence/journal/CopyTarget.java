@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.NodeRuntime;
-import io.herald.config.RandomName;
+import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.cluster.runtime.RandomName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

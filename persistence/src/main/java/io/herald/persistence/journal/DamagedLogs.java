@@ -1,6 +1,6 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.Incident;
+import io.herald.cluster.runtime.Incident;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.Map;

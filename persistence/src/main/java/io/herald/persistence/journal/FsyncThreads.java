@@ -1,6 +1,6 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;

@@ -1,6 +1,6 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletionException;

@@ -1,6 +1,6 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.Incident;
+import io.herald.cluster.runtime.Incident;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.NodeClock;
+import io.herald.cluster.runtime.NodeClock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeRuntime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;

@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.NodeClock;
-import io.herald.config.NodeRuntime;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;

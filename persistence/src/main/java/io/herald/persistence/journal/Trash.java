@@ -1,6 +1,6 @@
 package io.herald.persistence.journal;
 
-import io.herald.config.RandomName;
+import io.herald.cluster.runtime.RandomName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

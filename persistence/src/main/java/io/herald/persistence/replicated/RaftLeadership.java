@@ -4,7 +4,7 @@ import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KeySpace;

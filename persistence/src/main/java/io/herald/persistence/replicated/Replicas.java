@@ -8,7 +8,7 @@ import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;

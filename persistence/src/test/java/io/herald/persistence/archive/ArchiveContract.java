@@ -12,7 +12,7 @@ import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import akka.testkit.javadsl.TestKit;
 import com.typesafe.config.ConfigFactory;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Content;
 import io.herald.persistence.archive.ObjectStore.Digest;

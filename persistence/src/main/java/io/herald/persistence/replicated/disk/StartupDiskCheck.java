@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated.disk;
 
+import io.herald.cluster.runtime.Incident;
 import io.herald.config.Endpoint;
-import io.herald.config.Incident;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;

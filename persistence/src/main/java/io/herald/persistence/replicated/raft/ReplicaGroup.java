@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import akka.Done;
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.RaftMember;

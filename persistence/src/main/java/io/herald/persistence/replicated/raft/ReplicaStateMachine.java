@@ -1,6 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.DiskSpace;

@@ -1,6 +1,6 @@
 package io.herald.persistence.replicated.raft.transport;
 
-import io.herald.config.DaemonThread;
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;

@@ -1,9 +1,9 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.HeapBudget.Reservation;
-import io.herald.config.HeapBudget.WaitQueue;
+import io.herald.cluster.runtime.HeapBudget.Reservation;
+import io.herald.cluster.runtime.HeapBudget.WaitQueue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;

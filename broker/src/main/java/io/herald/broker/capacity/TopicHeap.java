@@ -1,12 +1,12 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ByteSize;
-import io.herald.config.HeapBudget;
-import io.herald.config.NodeClock;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;

@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,11 +11,11 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.partition.DiskKeeper.Report;
-import io.herald.broker.partition.DiskPressure.Reclaimable;
-import io.herald.broker.partition.DiskPressure.Step;
-import io.herald.broker.partition.DiskReserve.Room;
-import io.herald.broker.partition.TopicPartition.DiskLow;
+import io.herald.broker.capacity.DiskKeeper.DiskLow;
+import io.herald.broker.capacity.DiskKeeper.Report;
+import io.herald.broker.capacity.DiskPressure.Reclaimable;
+import io.herald.broker.capacity.DiskPressure.Step;
+import io.herald.broker.capacity.DiskReserve.Room;
 import io.herald.broker.stats.DiskStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.Compression;
@@ -312,7 +312,7 @@ class DiskKeeperTest {
       reserve.keptBy(keeper);
       reserve.free();
       Await.until("the keeper has decided", () -> hasDecided);
-      kit.stop(keeper, PartitionWorld.TIMEOUT);
+      kit.stop(keeper);
     }
 
     private Behavior<PartitionProtocol.Command> partition(TopicOrPartition key) {
@@ -515,7 +515,7 @@ class DiskKeeperTest {
         (context, command) -> {
           if (command instanceof DiskLow low) {
             freed(low, context.getSelf(), 0, 0);
-          } else if (command == TopicPartition.DiskChecked.INSTANCE) {
+          } else if (command == DiskKeeper.DiskChecked.INSTANCE) {
             isWaiting.set(false);
           }
           return Behaviors.same();
@@ -541,7 +541,7 @@ class DiskKeeperTest {
   private static DiskLow offer(
       TestProbe<PartitionProtocol.Command> partition, List<Reclaimable> finished) {
     while (true) {
-      DiskLow low = partition.expectMessageClass(DiskLow.class, PartitionWorld.TIMEOUT);
+      DiskLow low = partition.expectMessageClass(DiskLow.class);
       if (low.pressure().step() != Step.LOW) {
         return low;
       }

@@ -1,7 +1,7 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
-import io.herald.config.HeapBudget.Reservation;
-import io.herald.config.HeapBudget.WaitQueue;
+import io.herald.cluster.runtime.HeapBudget.Reservation;
+import io.herald.cluster.runtime.HeapBudget.WaitQueue;
 import io.herald.protocol.name.TopicName;
 
 /**

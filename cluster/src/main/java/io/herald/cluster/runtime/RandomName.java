@@ -1,4 +1,4 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
 import java.util.HexFormat;
 import java.util.concurrent.ThreadLocalRandom;

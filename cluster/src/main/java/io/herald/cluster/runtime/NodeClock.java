@@ -1,4 +1,4 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;

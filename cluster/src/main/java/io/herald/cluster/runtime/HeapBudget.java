@@ -1,4 +1,4 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.LogLimit;

@@ -1,4 +1,4 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
 import java.time.Duration;
 import java.util.Map;

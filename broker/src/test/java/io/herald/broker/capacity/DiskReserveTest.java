@@ -1,8 +1,8 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.partition.DiskReserve.Room;
+import io.herald.broker.capacity.DiskReserve.Room;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.replicated.status.PeerDisks;

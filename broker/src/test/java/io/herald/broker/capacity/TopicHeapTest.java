@@ -1,12 +1,12 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
-import static io.herald.broker.partition.TopicHeap.CHANNEL_BYTES;
-import static io.herald.broker.partition.TopicHeap.PARTITION_BYTES;
+import static io.herald.broker.capacity.TopicHeap.CHANNEL_BYTES;
+import static io.herald.broker.capacity.TopicHeap.PARTITION_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.stats.BrokerStats;
-import io.herald.config.HeapBudget;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;

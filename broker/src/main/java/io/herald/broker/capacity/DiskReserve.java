@@ -1,10 +1,10 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ByteSize;
-import io.herald.config.NodeClock;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.status.PeerDisks;
@@ -42,7 +42,7 @@ public final class DiskReserve {
   private static final long RECENT_NANOS = Duration.ofHours(1).toNanos();
 
   /** Whether a partition's messages fit on the disk. */
-  enum Room {
+  public enum Room {
     ENOUGH,
     /** The messages fit, but {@link DiskKeeper} should delete finished ones. */
     SHORT,
@@ -93,7 +93,7 @@ public final class DiskReserve {
    * The size below which one of this many partitions need not run to free space. Thousands of tiny
    * ones would fill the heap, and together free less than a quarter of the reserve.
    */
-  long negligibleBytes(int partitions) {
+  public long negligibleBytes(int partitions) {
     return partitions < MANY_PARTITIONS ? 0 : reserve / 4 / partitions;
   }
 
@@ -159,11 +159,11 @@ public final class DiskReserve {
   }
 
   /** The errors for publishers, by the {@link Level#node} of each full disk. */
-  Map<String, String> refusals() {
+  public Map<String, String> refusals() {
     return refusals;
   }
 
-  Room roomFor(TopicOrPartition key, long bytes) {
+  public Room roomFor(TopicOrPartition key, long bytes) {
     if (delaysWrites && neededBy(key, needed()).anyMatch(each -> each.missingBytes() > 0)) {
       return Room.SOON;
     }
@@ -186,7 +186,8 @@ public final class DiskReserve {
    * Whether a consumer's progress depends on an append, and a batch of this size that starts with
    * it fits, if need be in the reserve.
    */
-  boolean hasRoomForProgress(TopicOrPartition key, PartitionProtocol.Append append, long bytes) {
+  public boolean hasRoomForProgress(
+      TopicOrPartition key, PartitionProtocol.Append append, long bytes) {
     return append.isInternal()
         && disk.absence().isEmpty()
         && lowest(key, append.isRedriven() ? Level::redriveBytes : Level::deadLetterBytes) >= bytes;
@@ -200,7 +201,7 @@ public final class DiskReserve {
    * How much a compaction may write. With replication, its copy is stored twice for a while, and
    * channels need the other half.
    */
-  long copyBytesMax(TopicOrPartition key) {
+  public long copyBytesMax(TopicOrPartition key) {
     return lowest(key, Level::freeBytes) / 4;
   }
 
@@ -218,7 +219,7 @@ public final class DiskReserve {
             .anyMatch(other -> other.isCompressing() && other.missingBytes() > 0);
   }
 
-  DiskSpace disk() {
+  public DiskSpace disk() {
     return disk;
   }
 
@@ -251,15 +252,15 @@ public final class DiskReserve {
   }
 
   /** Makes {@link DiskKeeper} check the free space now. */
-  void free() {
+  public void free() {
     keeper.tell(DiskKeeper.Check.INSTANCE);
   }
 
   /**
-   * Like {@link #free}, on behalf of a partition, which receives {@link TopicPartition.DiskChecked}
+   * Like {@link #free}, on behalf of a partition, which receives {@link DiskKeeper.DiskChecked}
    * afterwards.
    */
-  void freeFor(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key) {
+  public void freeFor(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key) {
     keeper.tell(new DiskKeeper.FreeSpace(partition, key));
   }
 
@@ -316,7 +317,7 @@ public final class DiskReserve {
   }
 
   /** The error for publishers, which also tells operators what they can do. */
-  String explanation(TopicOrPartition key) {
+  public String explanation(TopicOrPartition key) {
     return explanation(tightest(key));
   }
 
@@ -343,7 +344,7 @@ public final class DiskReserve {
    * Maximum size of a segment. It is lower on a small disk, so that there is always a segment to
    * delete.
    */
-  long segmentBytesMax() {
+  public long segmentBytesMax() {
     return segmentBytesMax;
   }
 }

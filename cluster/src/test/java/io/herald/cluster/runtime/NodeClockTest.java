@@ -1,4 +1,4 @@
-package io.herald.config;
+package io.herald.cluster.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;

@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
@@ -7,13 +7,12 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.partition.DiskPressure.Reclaimable;
-import io.herald.broker.partition.DiskPressure.Step;
-import io.herald.broker.partition.TopicPartition.DiskLow;
+import io.herald.broker.capacity.DiskPressure.Reclaimable;
+import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.stats.DiskStats;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ByteSize;
-import io.herald.config.NodeClock;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
@@ -63,8 +62,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   /**
-   * Frees space for a partition that cannot write. The partition receives {@link
-   * TopicPartition.DiskChecked} afterwards, whether or not any space was freed.
+   * Frees space for a partition that cannot write. The partition receives {@link DiskChecked}
+   * afterwards, whether or not any space was freed.
    */
   record FreeSpace(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key)
       implements Command {}
@@ -78,7 +77,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
    * @param isSealing whether it is sealing a segment, after which it may be able to free more
    * @param reclaimable what a higher pressure would free
    */
-  record Report(
+  public record Report(
       int round,
       ActorRef<PartitionProtocol.Command> partition,
       TopicOrPartition key,
@@ -88,6 +87,15 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       boolean isSealing,
       List<Reclaimable> reclaimable)
       implements Command {}
+
+  /** Tells a partition that a disk is filling up. It replies with a {@link Report}. */
+  public record DiskLow(int round, DiskPressure pressure, ActorRef<Command> replyTo)
+      implements PartitionProtocol.Command {}
+
+  /** Tells a partition that had no space to write that everything possible has been deleted. */
+  public enum DiskChecked implements PartitionProtocol.Command {
+    INSTANCE
+  }
 
   private record Attempt(ActorRef<PartitionProtocol.Command> partition, Step step) {}
 
@@ -479,7 +487,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void release() {
     endDelay();
     phase = Phase.IDLE;
-    waiting.keySet().forEach(each -> each.tell(TopicPartition.DiskChecked.INSTANCE));
+    waiting.keySet().forEach(each -> each.tell(DiskChecked.INSTANCE));
     waiting.clear();
   }
 }

@@ -1,18 +1,18 @@
-package io.herald.broker.partition;
+package io.herald.broker.capacity;
 
 /**
  * How urgently a partition must free disk space. {@link DiskKeeper} raises the pressure until
- * enough is free, and {@link SegmentPlanner} decides what follows from it.
+ * enough is free, and {@code SegmentPlanner} decides what follows from it.
  *
  * @param untilMillis only segments written until then are evicted or deleted; epoch milliseconds
  * @param missingBytes compaction stops when it has freed this much
  */
-record DiskPressure(Step step, long untilMillis, long missingBytes) {
-  static final DiskPressure NONE = new DiskPressure(Step.NONE, 0, 0);
-  static final DiskPressure LOW = new DiskPressure(Step.LOW, 0, 0);
+public record DiskPressure(Step step, long untilMillis, long missingBytes) {
+  public static final DiskPressure NONE = new DiskPressure(Step.NONE, 0, 0);
+  public static final DiskPressure LOW = new DiskPressure(Step.LOW, 0, 0);
 
   /** The ways to free space, from the least to the most costly. */
-  enum Step {
+  public enum Step {
     /** Only the retention settings apply. */
     NONE,
     /** Open segments with finished messages are sealed, so that they can be deleted. */
@@ -35,10 +35,10 @@ record DiskPressure(Step step, long untilMillis, long missingBytes) {
    * @param writtenMillis the lowest {@link DiskPressure#untilMillis} that frees it
    * @param diskBytes {@link Long#MAX_VALUE} for a compaction, whose result is not known in advance
    */
-  record Reclaimable(Step step, long writtenMillis, long diskBytes) {}
+  public record Reclaimable(Step step, long writtenMillis, long diskBytes) {}
 
   /** The pressure that remains when this many bytes have been freed. */
-  DiskPressure less(long freedBytes) {
+  public DiskPressure less(long freedBytes) {
     return new DiskPressure(step, untilMillis, missingBytes - freedBytes);
   }
 }
