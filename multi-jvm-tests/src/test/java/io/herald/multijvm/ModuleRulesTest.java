@@ -214,7 +214,7 @@ class ModuleRulesTest {
       String.join(
           "|",
           "java\\.lang\\.(System\\.(nanoTime|currentTimeMillis)|Math\\.random|Thread\\.<init>)\\(.*",
-          "java\\.time\\.\\w+\\.(now|system\\w*)\\(.*",
+          "java\\.time\\.\\w+\\.(now|system|systemUTC|systemDefaultZone)\\(.*",
           "java\\.util\\.(UUID\\.randomUUID|(Splittable)?Random\\.<init>)\\(\\)",
           "java\\.util\\.concurrent\\.(Executors|\\w*PoolExecutor|ForkJoinPool|locks\\.LockSupport)\\..*",
           ".*CompletableFuture\\.(orTimeout|completeOnTimeout|delayedExecutor|get)\\(.*",

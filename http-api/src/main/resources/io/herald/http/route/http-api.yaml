@@ -1220,7 +1220,7 @@ schemas:
       active_keys: int64 Keys that have an unfinished message.
       waiting_for_key: int64 Messages that wait for an earlier one with the same key.
       blocked_keys: int64 Keys that wait for `/channel/unblock`.
-      processable?: int64 Messages that are in flight or wait only for a consumer, on any channel, for autoscaling. Absent while a partition is on an older node.
+      processable: int64 Messages that are in flight or wait only for a consumer, on any channel, for autoscaling.
       limit_reached: boolean Whether a partition has stopped reading ahead, because too many messages wait for their keys.
       keys: ActiveKey[] First the keys that cause the limit, then blocked keys, then the longest queues.
   ActiveKey:

@@ -93,7 +93,7 @@ public final class SimulatedAkka {
     }
   }
 
-  /** The scheduler. Like Akka's own, it fires up to one tick late. */
+  /** The scheduler. Like the real one, it fires up to one tick late. */
   @SuppressWarnings("deprecation") // Akka builds its fixed-rate timers on the deprecated method
   public static final class Timers extends AbstractScheduler {
     private static final long TICK_NANOS = 10_000_000;

@@ -371,7 +371,7 @@ public final class SimulatedNode {
         host.lane("main", 2));
   }
 
-  /** Ends the process. If one of its own tasks calls this, it never returns. */
+  /** Ends the process. If one of its tasks calls this, it never returns. */
   public void kill() {
     if (world.running.remove(this) || host.isAlive()) {
       List.copyOf(requests).forEach(response -> response.complete(null));
