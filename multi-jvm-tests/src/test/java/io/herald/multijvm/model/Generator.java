@@ -38,13 +38,25 @@ final class Generator {
   private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
   private static final String FLOOD =
       "{MPUB|/mpub} T batches={3|5} count=8 size=65000 {compressible=true|} " + KEY + " " + POISON;
+  private static final String FILL = "MPUB T batches=60 count=8 size=65000 poison=true " + KEY;
 
   /** Shows what a change has done, before another step undoes or excuses it. */
   private static final String OBSERVATION =
       "{inspect T/C|inspect T/C|probe T/C|/pub T partition=0;/pub T partition=1;/pub T partition=2;SUB T/C poison=hold}";
 
   /** Lets backoffs and timeouts run out, and empties the caches before the channels drain. */
-  private static final String ENDING = "inspect a/c;{wait millis=20000||};{crash|restart||}";
+  private static final String ENDING =
+      "inspect a/c;{wait millis=20000|wait millis=1500|};{crash|restart|power-cut|power-cut;restart|}";
+
+  /** Leaves failed messages behind, and removes the settings that would excuse a stall. */
+  private static final String BACKLOG =
+      "CLS a/c;/topic/config a ttl= limit-bytes=;/channel/config a/c max-attempts= order-by=;/topic/unpause a;/channel/unpause a/c;"
+          + FLOOD
+          + ";SUB a/c {poison|others}=hold";
+
+  /** A failed write may still be stored, above all if the node dies before it can undo it. */
+  private static final String FAILED_WRITE =
+      "PUB T;fail-disk millis=300 {percent=30|only=fsync|only=fsync};{PUB|MPUB|/mpub} T batches=4 count=2;{crash|crash|crash|power-cut}";
 
   /**
    * Steps that belong together.
@@ -196,11 +208,12 @@ final class Generator {
               List.of("{power-cut|power-cut all=true|crash}")),
           new Feature(
               "disk-faults",
-              20,
+              35,
               Store.SIMULATED::equals,
               "",
               List.of(
-                  "{stall-disk millis={300|7000}|fail-disk millis={20|300|3000} percent={10|100}}")),
+                  "{stall-disk millis={300|7000}|fail-disk millis={20|300|3000} percent={10|100}}",
+                  FAILED_WRITE)),
           new Feature(
               "failovers",
               70,
@@ -246,11 +259,8 @@ final class Generator {
               15,
               Set.of(Store.EMBEDDED, Store.REPLICATED, Store.SIMULATED)
                   ::contains, // replicas need space to move
-              "{/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
-              List.of(
-                  "MPUB T batches=60 count=8 size=65000 poison=true "
-                      + KEY
-                      + ";{SUB T/C others=dead|||}")));
+              "{/topic/config a archive=false|/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
+              List.of(FILL + ";{SUB T/C others=dead|||}")));
 
   private final Random random;
   private final Store store;
@@ -313,13 +323,22 @@ final class Generator {
     }
     if (store.isSimulated()) {
       lines.addAll(beginsWithAll ? List.of() : allAtOnce());
-      lines.addAll(expand(ENDING));
-      if (chosen.contains(
-          "archive-faults")) { // with empty caches, an outage affects the most reads
-        lines.addAll(expand("archive faults={down|GET|hang};probe a/c"));
-      }
+      lines.addAll(expand(ending()));
     }
     return new Script(lines);
+  }
+
+  /**
+   * A script ends with its lasting fault at its worst: a full disk, or an outage without caches.
+   */
+  private String ending() {
+    if (chosen.contains("small-disk")) {
+      return "{%s|%1$s|};%s"
+          .formatted("settle;/topic/config a ttl= limit-bytes= archive=false;" + FILL, ENDING);
+    }
+    return chosen.contains("archive-faults")
+        ? "{%s|%1$s|};%s;archive faults={down|GET|hang};probe a/c".formatted(BACKLOG, ENDING)
+        : ENDING;
   }
 
   /** The first step of each feature, in random order, so that their lasting effects overlap. */

@@ -127,6 +127,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       }
       running.kill();
       process = null;
+      if (!isKill && world.raft.isEmpty()) { // the archive hides local damage from consumers
+        disk.damage().forEach(each -> run.fail(new Finding(Invariant.I1_KEPT, "damage: " + each)));
+      }
       disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
     }
 
@@ -239,8 +242,11 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         }
       }
       case "fail-disk" -> {
-        machine.disk.fail(step.number("percent", 100), !tuning.acknowledgesBeforeFsync());
-        repairLater(step, () -> machine.disk.fail(0, false));
+        machine.disk.fail(
+            step.number("percent", 100),
+            !tuning.acknowledgesBeforeFsync(),
+            step.text("only").equals("fsync"));
+        repairLater(step, machine.disk::repair);
       }
       case "isolate" -> {
         world.isolated.add(machine.index);
@@ -330,7 +336,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   void startAll() {
     for (Machine machine : nodes) {
       if (machine.process == null) {
-        machine.disk.fail(0, false);
+        machine.disk.repair();
         machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
       }
     }

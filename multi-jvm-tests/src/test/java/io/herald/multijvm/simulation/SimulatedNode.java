@@ -112,7 +112,9 @@ public final class SimulatedNode {
       boolean isProcess = world.raft.isPresent() || random.oneOf(0, 0, 0, 1) == 1;
       akka.put(store + "durability", isProcess ? "process" : "power");
       akka.put(store + "segment-file-bytes", (1 << 20) / world.scale);
-      akka.put(store + "commit-log-bytes", random.oneOf(16, 128) << 10);
+      akka.put(
+          store + "commit-log-bytes",
+          (isProcess ? random.oneOf(16, 128) : random.oneOf(1, 4, 128)) << 10);
       akka.put(store + "commit-log-buffer-bytes", random.oneOf(1, 64) << 10);
       akka.put(store + "direct-commit-bytes", random.oneOf(2, 256) << 10);
       akka.put(store + "index-interval-bytes", random.oneOf(256, 64 << 10));

@@ -2,6 +2,8 @@ package io.herald.persistence.journal;
 
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.MissingSegments;
+import io.herald.persistence.journal.RepairReport.Kind;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -10,7 +12,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -39,6 +43,7 @@ public final class SimulatedDisk {
   private long usedAtMost;
   private int failingPercent;
   private boolean mayDropCache;
+  private boolean failsOnlyFsyncs;
   private int operationsToCrash; // 0 = never
   private Runnable crash;
 
@@ -110,6 +115,25 @@ public final class SimulatedDisk {
     use(image);
   }
 
+  /**
+   * The damage that {@code herald verify --data-path} finds in segments, except what an interrupted
+   * write or deletion leaves. It must not be mounted.
+   */
+  public List<RepairReport> damage() {
+    List<RepairReport> found = new ArrayList<>();
+    try {
+      if (StoreCheck.run(root, found::add, new MissingSegments()).waitingBatches() > 0) {
+        return List.of(); // the commit log may repair it
+      }
+    } catch (IOException unexpected) {
+      throw new UncheckedIOException(unexpected);
+    }
+    return found.stream()
+        .filter(each -> each.persistenceId().startsWith("segment|"))
+        .filter(each -> each.kind() != Kind.TORN_TAIL && each.kind() != Kind.MISSING_FILE)
+        .toList();
+  }
+
   /** Replaces all data with a backup. It must not be mounted. */
   public void restore(byte[] backup) throws IOException {
     Path image = nextImage();
@@ -139,10 +163,18 @@ public final class SimulatedDisk {
    * Makes this percentage of all writes and fsyncs fail.
    *
    * @param dropsCache whether a failed fsync may also revert the file to its content on disk
+   * @param onlyFsyncs whether only the fsyncs of files fail, as when the page cache takes all
+   *     writes
    */
-  public void fail(int percent, boolean dropsCache) {
+  public void fail(int percent, boolean dropsCache, boolean onlyFsyncs) {
+    failsOnlyFsyncs = onlyFsyncs;
     mayDropCache = dropsCache;
     failingPercent = percent;
+  }
+
+  /** Ends the failures. */
+  public void repair() {
+    fail(0, false, false);
   }
 
   private long measure() {
@@ -205,7 +237,7 @@ public final class SimulatedDisk {
     }
 
     private void beginOrFail() throws IOException {
-      if (begin()) {
+      if (begin() && !failsOnlyFsyncs) {
         throw new IOException(ERROR);
       }
     }
