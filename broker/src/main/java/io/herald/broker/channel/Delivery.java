@@ -498,7 +498,7 @@ final class Delivery {
   }
 
   private long unfinished() {
-    return depth() + deferred() + ledger.inFlightCount() + ledger.deadLetters().stuckCount();
+    return depth() + deferred() + ledger.inFlightCount();
   }
 
   /** Limits an offer, because its cost and the memory of envelopes are checked only afterward. */
@@ -549,7 +549,7 @@ final class Delivery {
         || ledger.order().isAboutToRelease();
   }
 
-  /** Number of messages that are due and wait for a consumer or for their key. */
+  /** Number of messages that are due and wait for a consumer, their key or their dead letter. */
   long depth() {
     return batches.unread() + ledger.waitingCount() + parkedDue();
   }
@@ -776,7 +776,7 @@ final class Delivery {
   }
 
   void publishStats() {
-    long depth = depth() + ledger.deadLetters().stuckCount(); // or the channel seems empty
+    long depth = depth();
     stats.set(DEPTH, depth);
     stats.set(IN_FLIGHT, ledger.inFlightCount());
     stats.set(DEFERRED, deferred());
