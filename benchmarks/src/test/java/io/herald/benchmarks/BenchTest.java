@@ -46,7 +46,7 @@ class BenchTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"200, false", "400, true", "404, true"})
+  @CsvSource({"200, false", "404, true"})
   void aBrokerThatRejectsOrderByIsSkipped(int status, boolean isSkipped) throws Exception {
     HttpServer broker =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.ConfigFactory;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.DiskTrace.Operations;
@@ -10,6 +11,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
@@ -17,6 +20,20 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated // records the fsyncs of the whole JVM
 class ReplicaDurabilityTest extends ThreeMachines {
   private static final String SEGMENT = "/current/log_inprogress_\\d+";
+  private static final String SYNC_INTERVAL = "herald.embedded-store.sync-interval";
+
+  /** An fsync by the store's timer would prove nothing. */
+  @BeforeAll
+  static void stopTimer() {
+    System.setProperty(SYNC_INTERVAL, "1h");
+    ConfigFactory.invalidateCaches();
+  }
+
+  @AfterAll
+  static void restoreTimer() {
+    System.clearProperty(SYNC_INTERVAL);
+    ConfigFactory.invalidateCaches();
+  }
 
   @Test
   void leaderAndFollowerFsyncVotesAndEntriesBeforeAWriteIsAcknowledged() throws Exception {
@@ -59,8 +76,8 @@ class ReplicaDurabilityTest extends ThreeMachines {
   }
 
   /**
-   * The Raft log is purged up to the mark, so the store must be durable first. The store's timer
-   * may fsync an event sooner, which proves nothing, so each attempt writes another one.
+   * The Raft log is purged up to the mark, so the store must be durable first. Flight Recorder may
+   * miss an fsync, so each attempt writes another event.
    */
   private void awaitMarkAfterStore(DiskTrace trace, Path replica) throws Exception {
     String log = "/journal/.*\\.log";
@@ -75,6 +92,6 @@ class ReplicaDurabilityTest extends ThreeMachines {
           machines[0].replicas().makeDurable();
           return trace.completed().in(directory.resolve("node0"));
         },
-        disk -> disk.hasInOneThread("fsync " + log, marks + "/applied.tmp", marks));
+        disk -> disk.has("fsync " + log, marks + "/applied.tmp", marks));
   }
 }
