@@ -73,8 +73,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** Timeout for the reply from a node that may have sent more messages. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
-  /** Time for an idle topic to start. A shorter wait begins only with the subscription. */
-  private static final Duration START_TIME = Duration.ofSeconds(2);
+  /** Time for a topic to start or fail over. A shorter wait begins only with the subscription. */
+  private static final Duration START_TIME = Duration.ofSeconds(10);
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
@@ -343,20 +343,24 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
         close(); // the client's next request finds the partition
       }
     } else if (message instanceof SubscribeFailed failed && links.isEmpty()) {
-      answer.completeExceptionally(new BrokerException(Reason.NOT_AVAILABLE, failed.reason()));
-      return Behaviors.stopped();
+      return fail(failed.reason());
+    } else if (message == Timer.TOO_LATE && phase == Phase.RECEIVING && links.isEmpty()) {
+      return fail("the topic has not responded in time, so the channel may not exist yet");
     } else if (message instanceof Timer timer) {
       onTimer(timer);
     } else if (message == Responded.INSTANCE) {
       onResponded();
     } else if (message == Disconnect.INSTANCE) {
-      String reason = "the channel was deleted, or its topic has failed";
-      answer.completeExceptionally(new BrokerException(Reason.NOT_AVAILABLE, reason));
-      return Behaviors.stopped();
+      return fail("the channel was deleted, or its topic has failed");
     } else if (message == Drain.INSTANCE) {
       return Behaviors.stopped(); // the HTTP port is closed, so no client can finish messages here
     }
     return proceed();
+  }
+
+  private Behavior<Object> fail(String reason) {
+    answer.completeExceptionally(new BrokerException(Reason.NOT_AVAILABLE, reason));
+    return Behaviors.stopped();
   }
 
   /**

@@ -100,11 +100,15 @@ class PolledConsumerTest {
     assertThat(memory.bytes()).isLessThan(frame.length);
   }
 
+  /** An empty response would suggest that the channel exists, and gets all later messages. */
   @Test
-  void aShortWaitLeavesAnIdleTopicTimeToStart() {
+  void aShortWaitLeavesATopicTimeToStartAndFailsWithoutASubscription() {
     long start = System.nanoTime();
     spawn(Duration.ofMillis(1));
-    assertThat(answer).succeedsWithin(TIMEOUT).isEqualTo(List.of());
+    assertThat(answer)
+        .failsWithin(TIMEOUT)
+        .withThrowableThat()
+        .withMessageContaining("may not exist");
     assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofSeconds(1));
   }
 
