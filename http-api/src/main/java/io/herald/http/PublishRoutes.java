@@ -445,7 +445,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     /** Extends a reservation that is too small by enough for the rest of the body. */
     private CompletionStage<Done> reserve() {
       BodyBuffer messages = splitter.messages;
-      long read = messages.closedBytes() + messages.openBytes();
+      long read = (long) messages.closedBytes() + messages.openBytes();
       long held = read + (long) headerBytes * messages.count() + splitter.headerBytes;
       if (reservation.covers(ClientMemory.ofPublish(held, weightedCount()))) {
         return DONE;

@@ -76,7 +76,6 @@ public final class Exchange {
   /** The size that a reservation assumes for a chunked body, until more has arrived. */
   public static final int EXPECTED_CHUNKED_BYTES = 256 << 10;
 
-  private static final LongUnaryOperator AS_PUBLISH = bytes -> ClientMemory.ofPublish(bytes, 1);
   private static final CompletionStage<Done> DONE =
       CompletableFuture.completedFuture(Done.getInstance());
 
@@ -328,7 +327,7 @@ public final class Exchange {
    * #holding}.
    */
   public CompletionStage<byte[]> body(long bytesMax, HttpError tooLong) {
-    return body(bytesMax, tooLong, AS_PUBLISH);
+    return body(bytesMax, tooLong, Exchange::asPublish);
   }
 
   /**
@@ -346,6 +345,10 @@ public final class Exchange {
         .thenApply(
             chunks -> chunks.stream().reduce(ByteString.emptyByteString(), ByteString::concat))
         .thenApply(ByteString::toArrayUnsafe);
+  }
+
+  private static long asPublish(long bodyBytes) {
+    return ClientMemory.ofPublish(bodyBytes, 1);
   }
 
   private CompletionStage<byte[]> bodyAsSent(
@@ -466,7 +469,7 @@ public final class Exchange {
       HttpError tooLong,
       Function<ByteString, CompletionStage<Done>> sink) {
     return isCompressed()
-        ? decompress(bytesMax, extraBytes, tooLong, AS_PUBLISH)
+        ? decompress(bytesMax, extraBytes, tooLong, Exchange::asPublish)
             .thenCompose(chunks -> feed(chunks, sink))
         : readAsSent(sink);
   }

@@ -269,7 +269,10 @@ final class JsonToProtobuf {
           EnumValueDescriptor named = field.getEnumType().findValueByName(text);
           varint(named == null ? unsigned(text, Integer.MAX_VALUE) : named.getNumber());
         }
-        case INT32 -> varint(Math.toIntExact(integer(text)));
+        case INT32 -> {
+          int checked = Math.toIntExact(integer(text));
+          varint(checked);
+        }
         case INT64 -> varint(integer(text));
         case UINT32 -> varint(unsigned(text, 0xffff_ffffL));
         case FIXED32 -> out.putInt((int) unsigned(text, 0xffff_ffffL));

@@ -126,7 +126,8 @@ final class LogJsonWriter {
     }
     time("timeUnixNano", fields.numbers[LogRecord.TIME_UNIX_NANO_FIELD_NUMBER]);
     time("observedTimeUnixNano", fields.numbers[LogRecord.OBSERVED_TIME_UNIX_NANO_FIELD_NUMBER]);
-    number("severityNumber", (int) fields.numbers[LogRecord.SEVERITY_NUMBER_FIELD_NUMBER]);
+    int severity = (int) fields.numbers[LogRecord.SEVERITY_NUMBER_FIELD_NUMBER];
+    number("severityNumber", severity);
     text("severityText", fields.bytes(LogRecord.SEVERITY_TEXT_FIELD_NUMBER));
     text("eventName", fields.bytes(LogRecord.EVENT_NAME_FIELD_NUMBER));
     if (fields.values[LogRecord.BODY_FIELD_NUMBER] != null) {
