@@ -238,13 +238,14 @@ final class Liveness {
             .anyMatch(each -> faults.mayBeUnreadable(channel.topic, each));
     boolean isIdle = channel.mayBeUnfinished().isEmpty();
     Message[] probe = new Message[1];
-    Step publish =
-        Step.parse(
-            "/pub %s poison=true key=p%d defer=%d"
-                .formatted(step.topic(), run.history.now(), step.number("defer", 0)));
     run.await(
         () -> channel.topic + " rejects publishes during a fault that they do not depend on",
         () -> {
+          // A failed attempt may be stored too, and would then hold its key forever.
+          Step publish =
+              Step.parse(
+                  "/pub %s poison=true key=p%d defer=%d"
+                      .formatted(step.topic(), run.history.now(), step.number("defer", 0)));
           probe[0] = publisher.publish(publish);
           return probe[0].publish.isOk();
         });

@@ -35,6 +35,7 @@ public final class ChannelHistory {
   private final History history;
   private final Map<Message, List<Receipt>> byMessage = new HashMap<>();
   private final List<Change> changes = new CopyOnWriteArrayList<>();
+  private final List<Call> rewinds = new CopyOnWriteArrayList<>();
 
   /** Calls other than faults that can take a message away from its consumer or bring it back. */
   private final List<Call> interruptions = new CopyOnWriteArrayList<>();
@@ -102,6 +103,7 @@ public final class ChannelHistory {
   /** Makes the selected messages unfinished again. A rewind never finishes a message. */
   public void rewind(Call call, Function<Message, Effect> selected) {
     interrupt(call);
+    rewinds.add(call);
     Function<Message, Effect> retained =
         each ->
             topic.mayRetain(each, call)
@@ -256,6 +258,13 @@ public final class ChannelHistory {
                 && (hasFailed
                     || Call.anyOverlaps(departures, since, at)
                     || history.isDisrupted(topic, since, at))));
+  }
+
+  /** A paused topic no longer holds a message that it has discarded, so a rewind can replay it. */
+  boolean mayReplayDiscarded(Message message, long at) {
+    long since = message.publish.begin;
+    return Call.anyOverlaps(rewinds, since, at)
+        && (Call.anyOverlaps(topic.emptyings, since, at) || topic.mayHaveRemoved(message, at));
   }
 
   boolean mayBeOrdered(long from, long to) {

@@ -31,7 +31,8 @@ final class Timeliness {
       }
       if (!channel.isPaused.mayBe(
               false, Math.min(topic.history.knownAt(at), receipt.sentAfter()), at)
-          || !topic.isPaused.mayBe(false, send.begin, at)) {
+          || !(topic.isPaused.mayBe(false, send.begin, at)
+              || channel.mayReplayDiscarded(receipt.message, at))) {
         violations.add(I5_WITHHELD, "delivered during a pause: " + receipt);
       }
       String ttl = topic.settings.constant("ttl", send.begin, at);

@@ -50,7 +50,7 @@ public final class TopicHistory {
   /** The times before power cuts, in which stored FINs were not durable yet. */
   final List<Call> powerCuts = new CopyOnWriteArrayList<>();
 
-  private final List<Call> emptyings = new CopyOnWriteArrayList<>();
+  final List<Call> emptyings = new CopyOnWriteArrayList<>();
   private final List<Call> deletions = new CopyOnWriteArrayList<>();
 
   TopicHistory(History history, String name) {
