@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 
 /** The settings of a topic or channel by name; the empty string means unset. Thread-safe. */
 public final class Settings {
@@ -12,7 +13,7 @@ public final class Settings {
 
   private final History history;
   private final Map<String, Register<String>> values = new ConcurrentHashMap<>();
-  private final List<Call> resets = new ArrayList<>();
+  private final List<Consumer<Register<String>>> resets = new ArrayList<>();
 
   Settings(History history) {
     this.history = history;
@@ -23,17 +24,16 @@ public final class Settings {
         name,
         any -> {
           Register<String> value = new Register<>(history, "");
-          resets.forEach(reset -> value.write(reset, ""));
+          resets.forEach(reset -> reset.accept(value));
           return value;
         });
   }
 
   /** Unsets all settings, as a deletion does. */
   synchronized void reset(Call call, boolean isCertain) {
-    values.values().forEach(value -> value.write(call, "", isCertain));
-    if (isCertain) {
-      resets.add(call);
-    }
+    Consumer<Register<String>> reset = value -> value.write(call, "", isCertain);
+    values.values().forEach(reset);
+    resets.add(reset); // it may still be pending when another setting is first set
   }
 
   /** The values that a setting may have had between two instants. */
