@@ -111,12 +111,18 @@ final class ChannelCursor {
                     persistenceId,
                     plugins,
                     CursorState.NEVER_OPENED,
-                    CursorState::apply,
+                    this::apply,
                     SNAPSHOTS,
                     replies),
                 "cursor",
                 DispatcherSelector.sameAsParent()),
             ownership);
+  }
+
+  /** A failed fsync can erase the opening, which would then be repeated and undo a later seek. */
+  private CursorState apply(CursorState state, CursorEvent event) {
+    return (event instanceof CursorSeeked && !state.isOpen() ? state.apply(start) : state)
+        .apply(event);
   }
 
   /** Whether the store had no cursor, which means that the channel has just been created. */

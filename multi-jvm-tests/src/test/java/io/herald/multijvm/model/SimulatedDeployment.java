@@ -244,10 +244,12 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         if (machine.isRunning()) {
           machine.process.host.stallDisk(TimeUnit.MILLISECONDS.toNanos(millis));
           disturb(step.verb(), 0, millis + LATE.toMillis());
+          endangerFinishes(step.verb());
         }
       }
       case "fail-disk" -> {
         hasDiskFailed = true;
+        endangerFinishes(step.verb());
         machine.disk.fail(
             step.number("percent", 100),
             !tuning.acknowledgesBeforeFsync(),
@@ -293,9 +295,14 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       }
     }
     if (isEmbedded) {
-      run.topics.forEach(topic -> topic.cutPower(millis() - UNSYNCED_MILLIS));
-      disturb("power cut", UNSYNCED_MILLIS, 0);
+      endangerFinishes("power cut");
     }
+  }
+
+  /** The FINs that are stored but not fsynced may now never become durable. */
+  private void endangerFinishes(String how) {
+    run.topics.forEach(topic -> topic.cutPower(millis() - UNSYNCED_MILLIS));
+    disturb(how, UNSYNCED_MILLIS, 0);
   }
 
   @Override

@@ -549,8 +549,22 @@ final class EventLog {
     long end = writtenTo(file);
     LOG.debug(
         "An fsync of {} failed; rewriting its last {} bytes", file.path(), end - file.durableTo());
+    if (file.durableTo() < LogFile.HEADER_BYTES) {
+      restoreHeader(file);
+    }
     new CommitReplay(context.storage(), context.data(), 1).restore(file, end);
     rewrite(file);
+  }
+
+  /** The {@link CommitLog} does not have the header, and is not replayed to a file without it. */
+  private void restoreHeader(LogFile file) throws IOException {
+    try (FileHandles.Lease lease = context.handles().open(file.path())) {
+      if (!(lease.file() instanceof CompressedFile)) {
+        var header = ByteBuffer.allocate(LogFile.HEADER_BYTES);
+        file.encodeHeader(header);
+        lease.file().writeFully(header.flip(), 0);
+      }
+    }
   }
 
   /**
