@@ -201,12 +201,7 @@ public final class LocalBroker implements Broker {
                 .dividedBy(2), // so that each round sees fresh data
             NodeClock::monotonicNanos);
     Behavior<TopicsProtocol.Command> all =
-        Topics.create(
-            shared,
-            shards,
-            shards.isShared(),
-            settings.cluster().defaultPartitions(),
-            connections::tellAll);
+        Topics.create(shared, shards, settings.cluster().defaultPartitions(), connections::tellAll);
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
     directory.openedBy(topics);
     this.topicRequests =
@@ -329,7 +324,7 @@ public final class LocalBroker implements Broker {
   /** Waits for the stored topics to load, so that graphs do not start with an empty node. */
   private void sample() {
     shared.heap().count(NodeClock.monotonicNanos());
-    stats.traffic().sweep();
+    stats.traffic().sweep(stats.topics()::containsKey);
     logShortages();
     NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {
@@ -357,8 +352,7 @@ public final class LocalBroker implements Broker {
               TopicHeap.check(ids, NodeRuntime.current().heapBytes());
               shared.heap().loading(ids);
               List<String> stored = ids.stream().filter(TopicState::isTopic).toList();
-              topics.tell(
-                  new TopicsProtocol.Stored(stored.stream().map(TopicState::topicName).toList()));
+              shards.expect(stored.stream().map(TopicState::topicName).toList());
               storedAtStart = stored.size();
               recovered = shards.start(() -> Source.from(stored), store.localIds());
               return Done.getInstance();

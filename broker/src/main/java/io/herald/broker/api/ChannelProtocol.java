@@ -68,9 +68,6 @@ public final class ChannelProtocol {
 
   public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
 
-  /** Stops delivery and stores the progress. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
-
   /**
    * Moves the channel to another node: stores the progress, tells the consumers to resubscribe,
    * replies and stops.

@@ -159,9 +159,10 @@ public final class PartitionProtocol {
   /** Carries the state of the topic. The partition replies with {@link TopicProtocol.Converged}. */
   public record Converge(TopicState topic) implements Command, NodeMessage {}
 
-  public record Delete(ActorRef<Done> replyTo) implements Command, NodeMessage {}
+  /** Purges all data. Sent by the parent, once the state of the topic calls for it. */
+  public record Delete(ActorRef<Done> replyTo) implements Command {}
 
-  /** Completes the current write and stops, because another node is becoming the owner. */
+  /** Completes the current write and stops, because the partition moves or the node stops. */
   public record HandOff(ActorRef<Done> replyTo) implements Command {}
 
   /**
@@ -188,9 +189,6 @@ public final class PartitionProtocol {
   public enum KeepAlive implements Command {
     INSTANCE
   }
-
-  /** Stops delivery and lets the channels store their progress. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
 
   /** An ephemeral channel has lost its last consumer. */
   public record ChannelDeserted(ChannelName channel) implements Command {}

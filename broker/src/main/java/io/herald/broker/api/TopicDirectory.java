@@ -181,11 +181,6 @@ public final class TopicDirectory {
     refusal = reason;
   }
 
-  /** The number of available partitions of all topics. */
-  public int partitions() {
-    return topics.values().stream().mapToInt(entry -> entry.topic().partitions().size()).sum();
-  }
-
   /**
    * The partitions that run on this node, including those that clients reach only through other
    * nodes.

@@ -34,13 +34,9 @@ public final class TopicProtocol {
   /**
    * Deletes the topic with all its data; its users are notified afterwards.
    *
-   * @param incarnation the one to delete, so that a late duplicate spares a re-created topic; 0 for
-   *     the current one
+   * @param incarnation the one to delete, so that a late duplicate spares a re-created topic
    */
   public record Delete(long incarnation) implements Command, NodeMessage {}
-
-  /** Lets all channels store their progress; replies once they have done so. */
-  public record Drain(ActorRef<Done> replyTo) implements Command {}
 
   /** A partition is ready for publishes. */
   public record PartitionReady(int partition) implements Command {}
@@ -49,7 +45,7 @@ public final class TopicProtocol {
   public record PartitionUnreadable(String reason) implements Command {}
 
   /**
-   * A partition reports which state of the topic it has.
+   * A partition reports which state of the topic it has; a deleted one only after its purge.
    *
    * @param absent the paused ephemeral channels of that state that it does not have, and the
    *     durable ones that it agrees to mark as unused or, if that state has marked them, to delete
@@ -57,8 +53,13 @@ public final class TopicProtocol {
   public record Converged(int partition, long incarnation, long revision, Set<ChannelName> absent)
       implements Command, NodeMessage {}
 
-  /** A partition's last channel was removed. */
-  public record ChannelsGone(int partition) implements Command, NodeMessage {}
+  /**
+   * A gateway reports which {@link Attached} it has.
+   *
+   * @param revision {@link Long#MAX_VALUE} if it has stopped
+   */
+  public record GatewayConverged(ActorRef<Notice> gateway, long revision)
+      implements Command, NodeMessage {}
 
   /**
    * A node starts to use the topic and receives {@link Notice}s from now on.
@@ -92,11 +93,6 @@ public final class TopicProtocol {
   public record PartitionIdle(long round, int partition, boolean isIdle)
       implements Command, NodeMessage {}
 
-  /** All earlier commands have arrived, and later ones are held; see {@code Topic.Host.hold}. */
-  public enum Held implements Command {
-    INSTANCE
-  }
-
   /** Stops the actor, because this node no longer leads the topic's shard or is stopping. */
   public enum Leave implements Command {
     INSTANCE
@@ -107,7 +103,9 @@ public final class TopicProtocol {
     /** A publish or request is waiting. */
     WAITING,
     /** Consumers are subscribed, which is less urgent. */
-    SUBSCRIBED
+    SUBSCRIBED,
+    /** A client is waiting for the gateway to delete the topic. */
+    DELETION
   }
 
   /** Stops a gateway that no client needs, once its appends have replies. */

@@ -13,8 +13,6 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 
 /** The messages to the actor that opens topics for the clients of this node. */
@@ -132,59 +130,32 @@ public final class TopicsProtocol {
     }
   }
 
-  /** Registers the topics of the embedded store at startup; no others exist. */
-  public record Stored(List<TopicName> topics) implements Command {}
-
-  /**
-   * Opens a stored topic, and waits until its channels have loaded the state that /stats reports.
-   *
-   * @param done runs on any thread, with false if the topic cannot be opened now
-   */
-  public record Load(TopicName topic, Consumer<Boolean> done) implements Command {}
-
-  /** Stops opening and creating topics; replies once all channels have stored their progress. */
+  /** Stops using topics, and rejects all callers from now on. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
-  /** A topic is available; {@code actor} is the topic itself or its gateway. */
-  public record Opened(OpenTopic topic, ActorRef<TopicProtocol.Command> actor) implements Command {}
-
-  /** A topic is temporarily unavailable. */
-  public record Unavailable(TopicName topic) implements Command {}
-
-  /** Like {@link Unavailable}, and the gateway no longer learns of the topic's changes. */
-  public record Detached(TopicName topic) implements Command {}
-
   /** A gateway's report, which is ignored if that gateway has been released. */
-  public record FromGateway(TopicName topic, ActorRef<TopicProtocol.Command> gateway, Command event)
+  public record FromGateway(TopicName topic, ActorRef<TopicProtocol.Command> gateway, Report report)
       implements Command {}
 
-  /** A topic could not be opened. */
-  public record OpenRefused(TopicName topic, String reason) implements Command {}
+  /** What a gateway knows of its topic. */
+  public sealed interface Report {}
 
-  /** There is no memory for a new topic, or the node is starting. The topic's actor has stopped. */
-  public record NotCreated(TopicName topic, String reason) implements Command {}
-
-  /**
-   * A topic cannot be read from this node's disk; requests for it are rejected until it is {@link
-   * Opened}.
-   */
-  public record Unreadable(TopicName topic, String reason) implements Command {}
-
-  /** Passes the command to a topic without a gateway, unless that would start it. */
-  public record CheckIdle(TopicName topic, TopicProtocol.CheckIdle check) implements Command {}
+  /** The topic is available. */
+  public record Opened(OpenTopic topic) implements Report {}
 
   /**
-   * Makes new callers wait until a topic without a gateway is {@link Opened} or {@link Passivated}.
-   * The reply is {@link TopicProtocol.Held}.
+   * The topic is temporarily unavailable.
+   *
+   * @param isDetached whether the gateway no longer learns of the topic's changes
    */
-  public record Hold(TopicName topic, ActorRef<TopicProtocol.Command> replyTo) implements Command {}
+  public record Unavailable(boolean isDetached) implements Report {}
 
-  /** A topic without a gateway has stopped, and still exists. */
-  public record Passivated(TopicName topic) implements Command {}
+  /** The topic could not be opened, and the gateway keeps trying. */
+  public record OpenRefused(String reason) implements Report {}
 
-  /** A topic has been deleted with all its data. */
-  public record Closed(TopicName topic) implements Command {}
+  /** There is no room for a new topic. The gateway has stopped. */
+  public record NotCreated(String reason) implements Report {}
 
-  /** A topic without a gateway has failed. It restarts, and is then {@link Opened} or closed. */
-  public record Failed(TopicName topic) implements Command {}
+  /** The topic does not exist, or has been deleted with all its data. The gateway has stopped. */
+  public record Closed() implements Report {}
 }

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 
 /** The {@link TopicTraffic} of every topic that this node's clients use. Thread-safe. */
 public final class PublishTraffic implements PublishUsage.Exchange {
@@ -95,10 +96,16 @@ public final class PublishTraffic implements PublishUsage.Exchange {
         .toList();
   }
 
-  /** Releases the memory of publishers that have stopped. Call it every few seconds. */
-  public void sweep() {
+  /**
+   * Releases the memory of publishers that have stopped. Call it every few seconds.
+   *
+   * @param isHosted selects the topics on this node, which keep their limits while they are idle
+   */
+  public void sweep(Predicate<TopicName> isHosted) {
     topics.values().forEach(TopicTraffic::sweep);
-    topics.values().forEach(this::closeIfUnused);
+    topics.values().stream()
+        .filter(topic -> !topic.hasCounts() || !isHosted.test(topic.name()))
+        .forEach(this::closeIfUnused);
   }
 
   private synchronized void closeIfUnused(TopicTraffic topic) {

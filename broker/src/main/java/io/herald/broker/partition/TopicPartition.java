@@ -25,7 +25,6 @@ import io.herald.broker.api.PartitionProtocol.ChannelInUse;
 import io.herald.broker.api.PartitionProtocol.Command;
 import io.herald.broker.api.PartitionProtocol.Converge;
 import io.herald.broker.api.PartitionProtocol.Delete;
-import io.herald.broker.api.PartitionProtocol.Drain;
 import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.PartitionProtocol.HandOff;
 import io.herald.broker.api.PartitionProtocol.KeepAlive;
@@ -88,7 +87,7 @@ import java.util.function.Consumer;
  * One partition of a topic. It accepts messages, stores them, and passes them to its channels.
  * While a batch is being written, it collects further messages, so batches grow under load. It
  * works with connections (which append), {@link PartitionLog} (which stores), {@link Channel}
- * (which delivers) and {@code Topic}, its parent.
+ * (which delivers) and {@code PartitionEntity}, its parent.
  *
  * <p>The manifest and the segments survive a restart; everything else is rebuilt from them.
  */
@@ -320,8 +319,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.subscribe(subscribe.channel(), subscribe.consumer());
     } else if (command instanceof Converge converge) {
       channels.converge(converge.topic());
-    } else if (command instanceof Drain drain) {
-      channels.drain(drain.replyTo());
     } else if (command instanceof ChannelStopped stopped) {
       channels.stopped(stopped.channel());
       purgeIfIdle();
@@ -497,6 +494,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private void onWriteFailed(String reason) {
     log.writeFailed(reason);
     reject("the message log cannot be written");
+    handOffIfIdle();
     purgeIfIdle();
   }
 

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * Combines the replies from a topic's partitions into one result, and reports the partitions that
@@ -32,8 +33,11 @@ import java.util.function.Consumer;
 public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   private enum Timer {
     TOO_LATE,
-    ASK_AGAIN
+    ASK_AGAIN,
+    CHECK
   }
+
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   /**
    * Retries while replies are missing, because a moving partition may lose a request.
@@ -47,21 +51,24 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   private final boolean isChange;
   private final Duration timeout;
   private final Optional<Retry> retry; // empty = no retries
+  private final Supplier<Optional<String>> unavailable;
   private final SortedMap<Integer, PartitionResult> answers = new TreeMap<>();
   private final SortedMap<Integer, BrokerException> refusals = new TreeMap<>();
   private Expected expected; // null until the topic has forwarded the request
-  private boolean hasTopicStored;
+  private boolean mayTopicHaveStored;
 
   private ReplyCollector(
       ActorContext<Object> context,
       boolean isChange,
       Duration timeout,
       Optional<Retry> retry,
+      Supplier<Optional<String>> unavailable,
       ActorRef<StatusReply<PartitionResults>> replyTo) {
     super(context);
     this.isChange = isChange;
     this.timeout = timeout;
     this.retry = retry;
+    this.unavailable = unavailable;
     this.replyTo = replyTo;
   }
 
@@ -69,20 +76,24 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
    * Creates a collector for one request.
    *
    * @param retry empty if the request must not be repeated
+   * @param unavailable why it has become pointless to wait; empty if it has not
    */
   public static Behavior<PartitionReply> create(
       boolean isChange,
       Duration timeout,
       Optional<Retry> retry,
+      Supplier<Optional<String>> unavailable,
       ActorRef<StatusReply<PartitionResults>> replyTo) {
     return Behaviors.<Object>setup(
             context ->
                 Behaviors.withTimers(
                     timers -> {
                       timers.startSingleTimer(Timer.TOO_LATE, timeout);
+                      timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
                       retry.ifPresent(
                           it -> timers.startTimerWithFixedDelay(Timer.ASK_AGAIN, it.every()));
-                      return new ReplyCollector(context, isChange, timeout, retry, replyTo);
+                      return new ReplyCollector(
+                          context, isChange, timeout, retry, unavailable, replyTo);
                     }))
         .narrow();
   }
@@ -90,18 +101,25 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   /** Creates a collector for a request that is not retried. */
   public static Behavior<PartitionReply> create(
       boolean isChange, Duration timeout, ActorRef<StatusReply<PartitionResults>> replyTo) {
-    return create(isChange, timeout, Optional.empty(), replyTo);
+    return create(isChange, timeout, Optional.empty(), Optional::empty, replyTo);
   }
 
   @Override
   public Behavior<Object> onMessage(Object message) {
     if (message == Timer.TOO_LATE) {
       return end(hasAllReplies() ? outcome() : StatusReply.error(late()));
+    } else if (message == Timer.CHECK) {
+      return unavailable
+          .get()
+          .map(why -> isChange ? BrokerException.unknown(why) : BrokerException.notStored(why))
+          .map(error -> end(StatusReply.error(error)))
+          .orElse(this);
     } else if (message == Timer.ASK_AGAIN) {
+      mayTopicHaveStored = true; // the reply to the last attempt may have been lost
       retry.orElseThrow().asking().accept(getContext().getSelf().narrow());
     } else if (message instanceof Expected told) {
       expected = told;
-      hasTopicStored |= told.isStored(); // a retry has nothing more to store
+      mayTopicHaveStored |= told.isStored(); // a retry has nothing more to store
     } else if (message instanceof Answered answered) {
       answers.putIfAbsent(answered.partition(), answered.answer());
       refusals.remove(answered.partition()); // it succeeded on retry
@@ -150,7 +168,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
 
   private StatusReply<PartitionResults> refusal(BrokerException reason) {
     boolean mayBeStored =
-        hasTopicStored
+        mayTopicHaveStored
             || !answers.isEmpty()
             || refusals.values().stream().anyMatch(each -> each.reason() == Reason.OUTCOME_UNKNOWN);
     return StatusReply.error(isChange && mayBeStored ? reason.afterStoring() : reason);

@@ -6,7 +6,6 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
 import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.TopicProtocol.CheckIdle;
-import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.partition.TopicContext;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
@@ -20,7 +19,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -148,21 +146,13 @@ final class IdleTopics implements TopicLoader.Activity {
   }
 
   private CompletableFuture<Done> check(TopicName topic, Duration unused) {
-    Function<ActorRef<Done>, CheckIdle> command =
-        replyTo -> new CheckIdle(unused.toMillis(), replyTo);
+    var key = TopicOrPartition.of(topic);
     CompletionStage<Done> reply =
-        isShared
-            ? AskPattern.ask(
-                host,
-                replyTo ->
-                    new ShardHost.Envelope(TopicOrPartition.of(topic), command.apply(replyTo), 0),
-                CHECK_TIMEOUT,
-                system.scheduler())
-            : AskPattern.ask(
-                shared.directory().topics(),
-                replyTo -> new TopicsProtocol.CheckIdle(topic, command.apply(replyTo)),
-                CHECK_TIMEOUT,
-                system.scheduler());
+        AskPattern.ask(
+            host,
+            replyTo -> new ShardHost.Envelope(key, new CheckIdle(unused.toMillis(), replyTo), 0),
+            CHECK_TIMEOUT,
+            system.scheduler());
     return reply
         .handleAsync((done, timedOut) -> Done.getInstance(), Runnable::run)
         .toCompletableFuture();

@@ -11,13 +11,11 @@ import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.actor.typed.javadsl.StashBuffer;
 import io.herald.broker.api.Countdown;
 import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.UndeliveredResponder;
-import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
 import io.herald.cluster.leadership.LeadershipLostException;
@@ -25,7 +23,6 @@ import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
-import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
@@ -33,18 +30,18 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /**
- * Runs one partition in a cluster with a shared store, on the leader of its shard ({@link
- * ShardHost}). It gets the settings from the topic, starts the {@link TopicPartition} as its child
- * and reports its location to the other nodes. Messages do not pass through this actor.
+ * Runs one partition on the leader of its shard. It gets the state from the topic, starts the
+ * {@link TopicPartition} as its child and reports its location to gateways. Until then, its
+ * commands wait in the {@link ShardHost}. Messages do not pass through this actor.
  *
  * <pre>
  * ASKING ──► STARTING ──► LIVE ──► (moved to another node, or passivated)
- *                └──────► REMOVING ──► (gone)    the topic is being deleted
+ *                │          │ the topic's state says that it is deleted
+ *                └──────────┴──► PURGING ──► (reports that state, and stops)
  * </pre>
  */
 public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEntity.Command> {
@@ -67,7 +64,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   /**
    * Asks what the partition knows about its topic, without starting it; see {@link RecoveredShard}.
    */
-  record Inspect(long incarnation, ActorRef<Inspected> replyTo) implements Command, NodeMessage {}
+  record Inspect(long incarnation, ActorRef<Inspected> replyTo)
+      implements Command, ShardHost.Urgent {}
 
   /**
    * The reply to {@link Inspect}.
@@ -121,14 +119,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     ASKING,
     STARTING,
     LIVE,
-    REMOVING
+    PURGING
   }
 
   private static final Backoff ASK_AGAIN =
       new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(4));
-
-  /** Maximum number of stashed commands. Any more are dropped, and their senders retry. */
-  private static final int STASH_MAX = 10_000;
 
   private final TopicContext shared;
   private final TopicName topic;
@@ -136,9 +131,6 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final Ownership ownership;
   private final Shards shards;
   private final ActorRef<TopicProtocol.Description> descriptions;
-  private final StashBuffer<Command> early;
-  private final List<ActorRef<Done>> deleters =
-      new ArrayList<>(); // deletion is retried until it succeeds
   private ActorRef<PartitionProtocol.Command> partition;
   private TopicState described; // null while ASKING
   private Phase phase = Phase.ASKING;
@@ -150,15 +142,12 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   private PartitionEntity(
       ActorContext<Command> context,
-      StashBuffer<Command> early,
       TopicContext shared,
       TopicName topic,
       int index,
       Ownership ownership,
       Shards shards) {
     super(context);
-    context.setLoggerName(PartitionEntity.class);
-    this.early = early;
     this.shared = shared;
     this.topic = topic;
     this.index = index;
@@ -172,11 +161,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   static Behavior<Command> create(
       TopicContext shared, TopicName topic, int index, Ownership ownership, Shards shards) {
     return Behaviors.setup(
-        context ->
-            Behaviors.withStash(
-                STASH_MAX,
-                early ->
-                    new PartitionEntity(context, early, shared, topic, index, ownership, shards)));
+        context -> new PartitionEntity(context, shared, topic, index, ownership, shards));
   }
 
   /** Fails this actor if the partition fails. The {@link ShardHost} restarts it. */
@@ -189,11 +174,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (signal instanceof Terminated) {
       return Behaviors.stopped();
     } else if (signal == PostStop.instance()) {
+      shards.unreadable(key(), Optional.empty());
       if (!isPassivated) {
-        shards.forget(key());
-      }
-      if (phase == Phase.LIVE) {
-        shards.closed();
+        shards.left(key());
       }
       if (described != null && topic.isEphemeral()) {
         shared.listener().topicLeft(topic);
@@ -207,13 +190,13 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     if (command instanceof FromTopic from) {
       return onDescription(from.description());
     } else if (command == AskAgain.INSTANCE) {
-      if (phase != Phase.LIVE) {
+      if (phase == Phase.ASKING || phase == Phase.STARTING) {
         describe();
       }
     } else if (command instanceof FromPartition from) {
       return onPartition(from.message());
     } else if (command instanceof Inspect inspect) {
-      return onInspect(inspect);
+      onInspect(inspect);
     } else if (command instanceof Held held) {
       partition.tell(held.command().withReplyTo(fromPartition));
     } else if (command == OrphanCheck.INSTANCE) {
@@ -223,69 +206,46 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     } else if (command == HasLeft.INSTANCE) {
       return Behaviors.stopped();
     } else if (command == IsDeleted.INSTANCE) {
-      passivate();
-      shared.stats().removePartition(topic, index, channel -> {});
-      shared.heap().release(topic);
-      shared.listener().topicDeleted(topic);
-      deleters.forEach(deleter -> deleter.tell(Done.getInstance()));
-      return Behaviors.stopped();
-    } else if (isReady()) {
+      return onPurged();
+    } else {
       onReadyCommand(command);
-    } else if (!early.contains(command)) { // skips duplicates caused by retries
-      stash(command);
     }
     return this;
   }
 
   /** The topic may have been deleted, or even re-created, since its first reply. */
   private Behavior<Command> onDescription(TopicProtocol.Description description) {
+    if (described != null && !described.isLive()) {
+      return this; // its purge must complete
+    }
     if (!(description instanceof TopicProtocol.Described answer)) {
-      return endWithTopic();
+      shards.tell(
+          new ShardHost.Discard(key(), each -> reject(each, "the topic has just been deleted")));
+      return stop();
     }
     if (phase == Phase.ASKING) {
       start(answer.topic());
     }
-    return answer.topic().incarnation() == described.incarnation() ? this : endWithTopic();
+    return answer.topic().incarnation() == described.incarnation() ? this : stop();
   }
 
-  private Behavior<Command> onInspect(Inspect inspect) {
+  /** Replies to a command that will not be delivered. */
+  static void reject(NodeMessage command, String reason) {
+    UndeliveredResponder.reject(
+        command instanceof Forward forward ? forward.command() : command, reason);
+  }
+
+  private void onInspect(Inspect inspect) {
     if (described == null || described.incarnation() != inspect.incarnation()) {
-      getContext().spawnAnonymous(manifestReader(inspect), DispatcherSelector.sameAsParent());
-    } else if (deleters.isEmpty()) { // otherwise the topic asks again after the deletion
-      if (!described.isLive()) {
-        return endWithTopic(); // the recovery may have undone the deletion
-      }
+      var unused =
+          shards
+              .readManifest(new PartitionId(topic, inspect.incarnation(), index))
+              .thenAccept(manifest -> inspect.replyTo().tell(Inspected.of(manifest)));
+    } else {
       inspect
           .replyTo()
           .tell(new Inspected(true, described, described.channels(), described.revision()));
     }
-    return this;
-  }
-
-  private Behavior<EventKeeper.Reply<ManifestState>> manifestReader(Inspect inspect) {
-    String id = new PartitionId(topic, inspect.incarnation(), index).manifestPersistenceId();
-    return Behaviors.setup(
-        context -> {
-          context.spawnAnonymous(
-              EventKeeper.<ManifestEvent, ManifestState>durable(
-                  id,
-                  shared.plugins(),
-                  ManifestState.EMPTY,
-                  ManifestState::apply,
-                  context.getSelf()::tell),
-              DispatcherSelector.sameAsParent());
-          return Behaviors.receiveMessage(
-              reply -> {
-                if (reply instanceof EventKeeper.Recovered<ManifestState> read) {
-                  inspect.replyTo().tell(Inspected.of(read.state()));
-                }
-                return Behaviors.stopped();
-              });
-        });
-  }
-
-  private void passivate() {
-    shards.passivate(key());
   }
 
   private TopicOrPartition key() {
@@ -313,37 +273,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
             OrphanCheck.INSTANCE);
   }
 
-  private boolean isReady() {
-    return phase == Phase.LIVE || phase == Phase.REMOVING;
-  }
-
-  private void stash(Command command) {
-    if (early.isFull()) {
-      getContext()
-          .getLog()
-          .warn(
-              "topic {}, partition {}: too many commands are waiting for the partition to"
-                  + " start; dropped one, which its sender will retry",
-              topic,
-              index);
-    } else {
-      early.stash(command);
-    }
-  }
-
-  /**
-   * Stops because the topic does not exist. {@link UndeliveredResponder} rejects the pending
-   * requests.
-   */
-  private Behavior<Command> endWithTopic() {
-    passivate();
-    early.forEach(
-        command ->
-            getContext()
-                .getSystem()
-                .deadLetters()
-                .tell(command instanceof Forward forward ? forward.command() : command));
-    early.clear();
+  /** Stops, and leaves later commands to the next actor. */
+  private Behavior<Command> stop() {
+    shards.tell(new ShardHost.Hold(key(), HasLeft.INSTANCE));
     return Behaviors.stopped();
   }
 
@@ -375,28 +307,50 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private Behavior<Command> onPartition(TopicProtocol.Command message) {
-    if (message instanceof TopicProtocol.PartitionUnreadable) {
-      return this; // gateways detect that the partition is unresponsive
-    }
-    if (message instanceof TopicProtocol.PartitionIdle reply) {
-      isPassivated = reply.isIdle();
+    if (message instanceof TopicProtocol.PartitionUnreadable failed) {
+      shards.unreadable(key(), Optional.of(failed.reason()));
+    } else if (message instanceof TopicProtocol.PartitionIdle reply) {
+      isPassivated = reply.isIdle() && phase == Phase.LIVE;
       if (isPassivated) {
         return Behaviors.stopped();
       }
       isHolding = false;
-      shards.resume(key());
-      return this;
-    }
-    if (!(message instanceof TopicProtocol.PartitionReady)) {
+      shards.tell(new ShardHost.Resume(key()));
+    } else if (message instanceof TopicProtocol.PartitionReady) {
+      onReady();
+    } else if (described.isLive()) { // a deletion is reported only after the purge
       shards.tell(topic, message);
-      return this;
     }
-    phase = described.isLive() ? Phase.LIVE : Phase.REMOVING;
-    if (phase == Phase.LIVE) {
-      shards.opened();
+    return this;
+  }
+
+  private void onReady() {
+    shards.unreadable(key(), Optional.empty());
+    if (described.isLive()) {
+      phase = Phase.LIVE;
       shared.listener().topicOpened(topic);
+    } else {
+      purge();
     }
-    return early.unstashAll(this);
+    shards.tell(new ShardHost.Resume(key()));
+  }
+
+  private void purge() {
+    phase = Phase.PURGING;
+    partition.tell(new PartitionProtocol.Delete(whenDone(IsDeleted.INSTANCE)));
+  }
+
+  private Behavior<Command> onPurged() {
+    Behavior<Command> stopped = stop(); // before the topic can be re-created
+    shared.activity().forget(key());
+    shared.stats().removePartition(topic, index, channel -> {});
+    shared.heap().release(topic);
+    shared.listener().topicDeleted(topic);
+    shards.tell(
+        topic,
+        new TopicProtocol.Converged(
+            index, described.incarnation(), described.revision(), Set.of()));
+    return stopped;
   }
 
   private void onReadyCommand(Command command) {
@@ -424,31 +378,31 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private void forward(PartitionProtocol.Command command, boolean isCurrent) {
-    if (command instanceof PartitionProtocol.Delete delete) {
-      if (!isCurrent) {
-        delete.replyTo().tell(Done.getInstance());
-      } else {
-        deleters.add(delete.replyTo());
-        if (deleters.size() == 1) {
-          partition.tell(new PartitionProtocol.Delete(whenDone(IsDeleted.INSTANCE)));
-        }
-      }
-    } else if (isCurrent
-        && command instanceof PartitionProtocol.Passivate passivate
-        && !passivate.isQuery()) {
+    if (!isCurrent) {
+      UndeliveredResponder.reject(command, "the topic has just been re-created");
+    } else if (command instanceof PartitionProtocol.Passivate passivate && !passivate.isQuery()) {
       if (!isHolding) {
         isHolding = true;
-        shards.hold(key(), new Held(passivate));
+        shards.tell(new ShardHost.Hold(key(), new Held(passivate)));
       }
-    } else if (isCurrent) {
-      hasHeardFromTopic = true;
-      if (command instanceof PartitionProtocol.Converge next
-          && next.topic().revision() > described.revision()) {
-        described = next.topic();
-      }
-      partition.tell(command);
     } else {
-      UndeliveredResponder.reject(command, "the topic has just been re-created");
+      hasHeardFromTopic = true;
+      if (command instanceof PartitionProtocol.Converge next && phase == Phase.LIVE) {
+        converge(next);
+      } else {
+        partition.tell(command);
+      }
+    }
+  }
+
+  private void converge(PartitionProtocol.Converge next) {
+    if (next.topic().revision() > described.revision() || !next.topic().isLive()) {
+      described = next.topic();
+    }
+    if (described.isLive()) {
+      partition.tell(next);
+    } else {
+      purge();
     }
   }
 
@@ -462,7 +416,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private Behavior<Command> onLeave() {
-    if (!isReady()) {
+    if (phase == Phase.ASKING || phase == Phase.STARTING) {
       return Behaviors.stopped();
     }
     partition.tell(new PartitionProtocol.HandOff(whenDone(HasLeft.INSTANCE)));

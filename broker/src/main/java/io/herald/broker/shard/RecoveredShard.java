@@ -154,7 +154,7 @@ final class RecoveredShard {
     }
   }
 
-  /** See {@link io.herald.broker.topic.Topic.Host#reconcile}. */
+  /** See {@link io.herald.broker.topic.Topic.Host#repair}. */
   CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
     CompletableFuture<Inventory> latest = inventory;
     return latest.thenCompose(

@@ -4,17 +4,24 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.pattern.StatusReply;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
+import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicsProtocol;
-import io.herald.broker.api.UndeliveredResponder;
+import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicContext;
-import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
-import io.herald.broker.topic.LocalHost;
+import io.herald.broker.request.PartitionResults;
+import io.herald.broker.request.ReplyCollector;
+import io.herald.broker.request.TopicRequest;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.Leadership;
@@ -26,11 +33,18 @@ import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.Locator;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.routing.ShardHost;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.RandomName;
 import io.herald.config.Endpoint;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -38,7 +52,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -49,11 +63,20 @@ import java.util.stream.IntStream;
  * Leadership} to the {@link ShardHost}, the {@link TopicLoader} and the {@link TopicGateway}s.
  * Thread-safe.
  *
- * <p>With the embedded store, nothing can move or be lost on the way. Partitions are therefore
- * children of their topic ({@link LocalHost}), and there are no gateways.
+ * <p>The embedded store is one shard with a permanent leader. It differs only in what follows from
+ * having no other node to wait for, and all of that is decided here.
  */
-public final class Shards implements Topics.Router {
-  private static final Duration WAKE_AGAIN = Duration.ofSeconds(3);
+public final class Shards implements Topics.Router, Topic.Host {
+  /** Retry interval for requests; longer than partitions usually need to reply. */
+  private static final Duration RETRY_INTERVAL = Duration.ofSeconds(3);
+
+  /** Outlasts a failover, but not the timeouts of callers, so that they receive the reason. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(25);
+
+  /** The timeout for changes if no command can be lost, so that only the disk can be slow. */
+  private static final Duration DISK_TIMEOUT = Duration.ofSeconds(50);
+
+  private record ReadFailure(TopicOrPartition key, String reason) {}
 
   private final ActorSystem<?> system;
   private final TopicContext shared;
@@ -61,7 +84,8 @@ public final class Shards implements Topics.Router {
   private final Supplier<Optional<String>> storeTrouble;
   private final ActorRef<ShardHost.Command> host;
   private final ActorRef<Locator.Command> locator;
-  private final AtomicInteger running = new AtomicInteger(); // partitions
+  private final Map<String, ReadFailure> unreadable = new ConcurrentHashMap<>(); // by topic
+  private final Set<TopicName> unloaded = ConcurrentHashMap.newKeySet(); // see expect
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
   private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // led ones
@@ -90,7 +114,12 @@ public final class Shards implements Topics.Router {
             key ->
                 leadership.shards() == 0
                     ? Optional.empty()
-                    : leadership.unavailableReason(leadership.shardOf(key)));
+                    : leadership
+                        .unavailableReason(leadership.shardOf(key))
+                        .or(
+                            () ->
+                                Optional.ofNullable(unreadable.get(key.topic()))
+                                    .map(ReadFailure::reason)));
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
     this.idle = new IdleTopics(system, shared, host, isShared());
@@ -103,6 +132,12 @@ public final class Shards implements Topics.Router {
     return !(leadership instanceof SoleLeader);
   }
 
+  /** Lists the topics of the embedded store, which clients may look up before they have loaded. */
+  public void expect(List<TopicName> stored) {
+    unloaded.addAll(stored);
+    stored.forEach(shared.listener()::topicOpened);
+  }
+
   /**
    * Runs the stored topics and partitions of each shard while this node leads it.
    *
@@ -113,16 +148,11 @@ public final class Shards implements Topics.Router {
   public CompletionStage<Done> start(
       CurrentPersistenceIdsQuery local, CurrentPersistenceIdsQuery all) {
     var loaded = new CompletableFuture<Done>();
-    TopicLoader.Waker waker =
-        isShared()
-            ? TopicLoader.repeating(this::wake, WAKE_AGAIN)
-            : (context, topic, done) ->
-                shared.directory().topics().tell(new TopicsProtocol.Load(topic, done));
     ActorRef<TopicLoader.Command> loader =
         NodeActors.start(
             system,
             TopicLoader.create(
-                local, leadership::shardOf, waker, idle, loaded, now -> isLoading = now),
+                local, leadership::shardOf, this::wake, idle, loaded, now -> isLoading = now),
             "herald-topic-loader",
             Props.empty());
     leadership.listen(new Elections(loader, all));
@@ -153,47 +183,38 @@ public final class Shards implements Topics.Router {
   }
 
   @Override
-  public Optional<Behavior<TopicProtocol.Command>> open(
-      TopicName name,
-      boolean mayCreate,
-      TopicSpec newSpec,
-      boolean needsSpace,
-      ActorRef<TopicsProtocol.Command> users) {
-    if (!isShared()) {
-      tell(name, new TopicProtocol.Attach(mayCreate, newSpec, system.ignoreRef()));
-    } else if (isStarted) {
-      return Optional.of(TopicGateway.create(name, mayCreate, newSpec, needsSpace, this, users));
-    } else {
-      users.tell(new TopicsProtocol.NotCreated(name, startingReason()));
-    }
-    return Optional.empty();
+  public Behavior<TopicProtocol.Command> gateway(
+      TopicName name, Optional<Topics.Creation> creation, ActorRef<TopicsProtocol.Command> topics) {
+    requireStarted();
+    return TopicGateway.create(name, creation, this, topics);
+  }
+
+  @Override
+  public void ask(TopicName name, TopicProtocol.Ask ask) {
+    tell(name, ask);
+  }
+
+  @Override
+  public ReplyCollector.Retry retry(Consumer<ActorRef<PartitionReply>> asking) {
+    return new ReplyCollector.Retry(RETRY_INTERVAL, isShared(), asking);
+  }
+
+  @Override
+  public Duration timeout(boolean isChange) {
+    return isChange && !isShared() ? DISK_TIMEOUT : TIMEOUT;
   }
 
   /** Throws a {@link BrokerException} before {@link #start}, when the store may appear empty. */
   public void requireStarted() {
-    if (isShared() && !isStarted) {
-      throw new BrokerException(BrokerException.Reason.NOT_AVAILABLE, startingReason());
+    if (!isStarted) {
+      throw new BrokerException(
+          BrokerException.Reason.NOT_AVAILABLE, storeTrouble().orElse("this node is starting"));
     }
-  }
-
-  private String startingReason() {
-    return storeTrouble().orElse("this node is starting");
   }
 
   /** The number of partitions on this node, whether running or passivated. */
   public int partitions() {
-    return (isShared() ? running.get() : shared.directory().partitions())
-        + shared.activity().idle().size();
-  }
-
-  /** Notes that a partition runs on this node. */
-  void opened() {
-    running.incrementAndGet();
-  }
-
-  /** Notes that a partition has stopped after {@link #opened}. */
-  void closed() {
-    running.decrementAndGet();
+    return shared.activity().count();
   }
 
   /** Selects the event loop of the proxy for a partition on another node. */
@@ -201,48 +222,145 @@ public final class Shards implements Topics.Router {
     return shared.propsOf(topic, partition);
   }
 
-  TopicListener listener() {
-    return shared.listener();
-  }
-
   /**
-   * Starts a topic with all its partitions, and informs {@code replyTo} when the first one runs. It
+   * Starts a topic with all its partitions. With a shared store, it waits only for the first, which
    * is in the topic's shard, whereas the others may have no leader.
    */
-  private void wake(TopicName topic, ActorRef<PartitionReply> replyTo) {
-    var ask = new TopicProtocol.Ask(new AwaitPartition(0), replyTo);
-    Optional<String> unavailable = shared.directory().unavailableReason(topic);
-    if (unavailable.isPresent()) {
-      ask.refuse(BrokerException.notStored(unavailable.get()));
-    } else {
-      tell(topic, TopicProtocol.Wake.INSTANCE);
-      tell(topic, ask);
+  private void wake(
+      ActorContext<?> loader, TopicName topic, ActorRef<StatusReply<PartitionResults>> replyTo) {
+    TopicRequest request = isShared() ? new AwaitPartition(0) : new AwaitChannels();
+    Consumer<ActorRef<PartitionReply>> asking =
+        collector -> {
+          tell(topic, TopicProtocol.Wake.INSTANCE);
+          tell(topic, new TopicProtocol.Ask(request, collector));
+        };
+    Supplier<Optional<String>> unavailable = () -> shared.directory().unavailableReason(topic);
+    unavailable
+        .get()
+        .ifPresentOrElse(
+            reason -> replyTo.tell(StatusReply.error(reason)),
+            () ->
+                asking.accept(
+                    loader.spawnAnonymous(
+                        ReplyCollector.create(
+                            false, TIMEOUT, Optional.of(retry(asking)), unavailable, replyTo))));
+  }
+
+  @Override
+  public void tell(ShardHost.Command command) {
+    host.tell(command);
+  }
+
+  /** Sends a {@link NodeMessage} to a topic on any node, and starts it if necessary. */
+  void tell(TopicName topic, TopicProtocol.Command command) {
+    host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic), (NodeMessage) command, 0));
+  }
+
+  @Override
+  public void tell(PartitionId id, PartitionProtocol.Command command) {
+    var forward = new PartitionEntity.Forward(id.incarnation(), command);
+    host.tell(new ShardHost.Envelope(TopicOrPartition.of(id.topic(), id.index()), forward, 0));
+  }
+
+  @Override
+  public CompletionStage<TopicState> repair(
+      TopicName topic, TopicState stored, Ownership ownership) {
+    boolean isListed = unloaded.remove(topic);
+    if (!topic.isEphemeral() && stored.predates(ownership.recoveredMillis())) {
+      return reconcile(topic, stored);
+    } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
+      return DamagedTopic.repair(this, topic, stored);
+    } else if (isListed && stored.phase() == TopicState.Phase.NONE) {
+      // A crash has left its log empty, and it is listed already.
+      var spec = TopicSpec.of(shared.settings().get().cluster().defaultPartitions());
+      return CompletableFuture.completedStage(
+          stored.apply(new TopicEvent.TopicCreated(NodeClock.millis(), spec)));
+    }
+    return CompletableFuture.completedStage(stored);
+  }
+
+  private CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
+    RecoveredShard shard = recovered.get(shardOf(TopicOrPartition.of(topic)));
+    if (shard == null) {
+      return CompletableFuture.failedStage(new CancellationException("this node has resigned"));
+    }
+    return shard
+        .reconcile(topic, stored)
+        .thenApply(
+            merged -> {
+              if (!merged.equals(stored)) {
+                shared.listener().topicRecovered(topic, merged.channels());
+              }
+              return merged;
+            });
+  }
+
+  /** Reads a manifest without starting its partition; fails if it is unreadable. */
+  CompletionStage<ManifestState> readManifest(PartitionId id) {
+    var result = new CompletableFuture<ManifestState>();
+    system.systemActorOf(
+        Behaviors.<EventKeeper.Reply<ManifestState>>setup(
+            context -> {
+              context.spawnAnonymous(
+                  EventKeeper.<ManifestEvent, ManifestState>durable(
+                      id.manifestPersistenceId(),
+                      shared.plugins(),
+                      ManifestState.EMPTY,
+                      ManifestState::apply,
+                      context.getSelf()::tell),
+                  DispatcherSelector.sameAsParent());
+              return Behaviors.receiveMessage(
+                  reply -> {
+                    if (reply instanceof EventKeeper.Recovered<ManifestState> read) {
+                      result.complete(read.state());
+                    } else {
+                      result.completeExceptionally(
+                          BrokerException.notStored(
+                              "the manifest of partition " + id + " is unreadable"));
+                    }
+                    return Behaviors.stopped();
+                  });
+            }),
+        RandomName.of("herald-manifest-"),
+        Props.empty());
+    return result;
+  }
+
+  /** With a shared store, clients wait instead, because another leader may be able to read it. */
+  @Override
+  public void unreadable(TopicOrPartition key, Optional<String> reason) {
+    if (reason.isEmpty()) {
+      unreadable.computeIfPresent(key.topic(), (any, last) -> last.key().equals(key) ? null : last);
+    } else if (!isShared()) {
+      String text = "topic %s cannot be read: %s".formatted(key.topic(), reason.get());
+      unreadable.put(key.topic(), new ReadFailure(key, text));
     }
   }
 
-  /** Sends a command to a topic on any node, and starts it if necessary. */
-  void tell(TopicName topic, TopicProtocol.Command command) {
-    if (command instanceof NodeMessage message) {
-      host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic), message, 0));
-    } // otherwise it concerned only the topic's previous actor
+  @Override
+  public void announce(TopicName topic, TopicState state) {
+    if (isShared() && state.isLive()) {
+      shared.listener().topicDefined(topic, state.spec());
+    } else if (isShared()) {
+      shared.listener().topicAbsent(topic);
+    } else if (state.isLive()) {
+      shared.stats().traffic().opened(topic, state.settings()); // also without a gateway
+      for (int index : state.spec().indexes()) { // or the first to load would stand for all
+        var unused = shared.stats().startingPartition(topic, index);
+      }
+    } else {
+      shared.stats().traffic().closed(topic);
+    }
   }
 
-  /** Sends a command to a partition on any node, and starts it if necessary. */
-  <C extends PartitionEntity.Command & NodeMessage> void tell(
-      TopicName topic, int partition, C command) {
-    host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic, partition), command, 0));
+  /** Notes that a partition has stopped. If it can restart only here, its counters stay. */
+  void left(TopicOrPartition partition) {
+    if (isShared()) {
+      forget(partition);
+    }
   }
 
-  /** See {@link Topic.Host#reconcile}. */
-  CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
-    RecoveredShard shard = recovered.get(shardOf(TopicOrPartition.of(topic)));
-    return shard == null
-        ? CompletableFuture.failedStage(new CancellationException("this node has resigned"))
-        : shard.reconcile(topic, stored);
-  }
-
-  /** Removes what this node knows of a partition that has moved, failed or been deleted. */
-  void forget(TopicOrPartition partition) {
+  private void forget(TopicOrPartition partition) {
     var topic = new TopicName(partition.topic());
     shared.activity().forget(partition);
     shared
@@ -255,20 +373,6 @@ public final class Shards implements Topics.Router {
                 shared.listener().channelDeleted(topic, channel);
               }
             });
-  }
-
-  /** See {@link ShardHost.Hold}. */
-  void hold(TopicOrPartition key, Object confirmation) {
-    host.tell(new ShardHost.Hold(key, confirmation));
-  }
-
-  void resume(TopicOrPartition key) {
-    host.tell(new ShardHost.Resume(key));
-  }
-
-  /** Called by a topic or partition that is about to stop; later commands start a new one. */
-  void passivate(TopicOrPartition key) {
-    host.tell(new ShardHost.Passivate(key));
   }
 
   void locate(Locator.Update update) {
@@ -389,14 +493,7 @@ public final class Shards implements Topics.Router {
       var name = new TopicName(key.topic());
       Behavior<?> entity =
           key.isTopic()
-              ? Topic.create(
-                  shared,
-                  name,
-                  ownership,
-                  context ->
-                      isShared()
-                          ? new ShardedHost(context, name, Shards.this)
-                          : new LocalHost(context, shared, name, () -> passivate(key)))
+              ? Topic.create(shared, name, ownership, Shards.this)
               : PartitionEntity.create(shared, name, key.partition(), ownership, Shards.this);
       return (Behavior<Object>) entity;
     }
@@ -422,27 +519,13 @@ public final class Shards implements Topics.Router {
     }
 
     @Override
-    public void failed(TopicOrPartition key) {
-      if (!isShared()) { // gateways watch their topic and partitions
-        shared.directory().topics().tell(new TopicsProtocol.Failed(new TopicName(key.topic())));
-      }
-    }
-
-    @Override
     public void released(Predicate<TopicOrPartition> isElsewhere) {
       shared.activity().idle().stream().filter(isElsewhere).toList().forEach(Shards.this::forget);
     }
 
     @Override
     public void reject(TopicOrPartition key, NodeMessage command, String reason) {
-      if (!isShared()) { // there is no gateway that would attach again
-        shared
-            .directory()
-            .topics()
-            .tell(new TopicsProtocol.NotCreated(new TopicName(key.topic()), reason));
-      }
-      UndeliveredResponder.reject(
-          command instanceof PartitionEntity.Forward forward ? forward.command() : command, reason);
+      PartitionEntity.reject(command, reason);
     }
 
     @Override

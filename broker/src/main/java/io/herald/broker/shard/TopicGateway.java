@@ -1,6 +1,5 @@
 package io.herald.broker.shard;
 
-import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -27,19 +26,20 @@ import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
- * Represents a topic on a node that uses it, in a cluster with a shared store. It holds the routes
- * to the topic and its partitions. {@link Topics}, its parent, uses it like the topic itself, and
- * releases it when no client needs it. Nothing is durable.
+ * Represents a topic on a node that uses it. It holds the routes to the topic and its partitions.
+ * {@link Topics}, its parent, releases it when no client needs it. Nothing is durable.
  *
  * <p>A route is dropped when its shard has a new leader, its actor stops, or its node stops
  * responding. Publishers then use the topic's other partitions. The gateway has no timers: it tells
@@ -77,8 +77,6 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private final TopicName name;
   private final Shards shards;
   private final ActorRef<TopicsProtocol.Command> topics;
-  private final TopicSpec newSpec;
-  private final boolean needsSpace; // to be created
   private final Map<Integer, Route> partitions = new TreeMap<>(); // by index; null = not located
   private final Set<TopicProtocol.Subscribe> unlocated = new LinkedHashSet<>();
   private final AtomicBoolean isDeleted = new AtomicBoolean(); // read by the proxies
@@ -87,7 +85,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private Demand demand = Demand.WAITING; // null once nothing is missing
   private Set<Request> requested = Set.of();
   private boolean areRequestsUrgent;
-  private boolean mayCreate; // if false, a missing topic is treated as deleted
+  private Optional<Topics.Creation> creation; // if empty, a missing topic is treated as deleted
+  private boolean isOpen; // as last reported
   private boolean isDeleting;
   private boolean isReleased; // only waits for its proxies
   private int proxies;
@@ -95,16 +94,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private TopicGateway(
       ActorContext<Object> context,
       TopicName name,
-      boolean mayCreate,
-      TopicSpec newSpec,
-      boolean needsSpace,
+      Optional<Topics.Creation> creation,
       Shards shards,
       ActorRef<TopicsProtocol.Command> topics) {
     super(context);
     this.name = name;
-    this.mayCreate = mayCreate;
-    this.newSpec = newSpec;
-    this.needsSpace = needsSpace;
+    this.creation = creation;
     this.shards = shards;
     this.topics = topics;
     shards.follow(TopicOrPartition.of(name), context.getSelf());
@@ -113,14 +108,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   static Behavior<TopicProtocol.Command> create(
       TopicName name,
-      boolean mayCreate,
-      TopicSpec newSpec,
-      boolean needsSpace,
+      Optional<Topics.Creation> creation,
       Shards shards,
       ActorRef<TopicsProtocol.Command> topics) {
     return Behaviors.<Object>setup(
-            context ->
-                new TopicGateway(context, name, mayCreate, newSpec, needsSpace, shards, topics))
+            context -> new TopicGateway(context, name, creation, shards, topics))
         .narrow();
   }
 
@@ -128,17 +120,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   public Behavior<Object> onMessage(Object message) {
     if (message == TopicProtocol.Gone.INSTANCE || isRecreation(message)) {
       isDeleted.set(true);
-      report(new TopicsProtocol.Closed(name));
+      report(new TopicsProtocol.Closed());
       return Behaviors.stopped();
     } else if (message instanceof TopicProtocol.NotCreated refused && latest == null) {
-      report(new TopicsProtocol.NotCreated(name, refused.reason()));
+      report(new TopicsProtocol.NotCreated(refused.reason()));
       return Behaviors.stopped();
-    } else if (message instanceof TopicProtocol.Drain drain) {
-      drain.replyTo().tell(Done.getInstance()); // this node no longer uses the topic
-      return Behaviors.stopped();
-    } else if (message instanceof TopicProtocol.Ask ask) {
-      shards.tell(name, ask);
-      return this;
     }
     update(message);
     requestMissing();
@@ -158,10 +144,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (message instanceof TopicProtocol.Attached attached) {
       onAttached(attached);
     } else if (message instanceof TopicProtocol.Refused refused) {
-      mayCreate = false; // the client that wanted to create it was rejected
-      report(new TopicsProtocol.OpenRefused(name, refused.reason()));
+      creation = Optional.empty(); // the client that wanted to create it was rejected
+      report(new TopicsProtocol.OpenRefused(refused.reason()));
     } else if (message instanceof TopicProtocol.NotCreated refused) {
-      report(new TopicsProtocol.OpenRefused(name, refused.reason())); // consumers keep waiting
+      report(new TopicsProtocol.OpenRefused(refused.reason())); // consumers keep waiting
     } else if (message instanceof Located located) {
       onLocated(located);
     } else if (message instanceof TopicEnded ended) {
@@ -174,12 +160,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     } else if (message instanceof ConsumerEnded ended) {
       unlocated.removeIf(each -> each.consumer().connection().equals(ended.connection()));
     } else if (message instanceof Demand more) {
-      demand = demand == Demand.WAITING ? demand : more;
+      isDeleting |= more == Demand.DELETION;
+      demand = demand == Demand.WAITING || isDeleting ? Demand.WAITING : more;
     } else if (message instanceof TopicProtocol.Subscribe subscribe) {
       subscribe(subscribe);
-    } else if (message instanceof TopicProtocol.Delete) {
-      isDeleting = true;
-      demand = Demand.WAITING;
     } else if (message == TopicProtocol.Release.INSTANCE) {
       isReleased = true;
       routes().forEach(route -> end(route, End.ORDERLY));
@@ -198,6 +182,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       request(Set.of(), false);
       if (topic != null) {
         RemoteWatch.unwatch(getContext(), topic);
+        confirm(Long.MAX_VALUE);
       }
       routes().forEach(route -> RemoteWatch.unwatch(getContext(), route.actor()));
       for (TopicProtocol.Subscribe each : unlocated) {
@@ -212,7 +197,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void requestMissing() {
     Set<Request> missing = missing();
     demand = missing.isEmpty() ? null : demand;
-    boolean isNeeded = demand != null || !unlocated.isEmpty() || isUsable();
+    boolean isNeeded = demand != null || !unlocated.isEmpty() || isOpen;
     request(isNeeded && !isReleased ? missing : Set.of(), demand == Demand.WAITING);
   }
 
@@ -223,7 +208,13 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       missing.add(
           new Request(
               TopicOrPartition.of(name),
-              new TopicProtocol.Attach(mayCreate, newSpec, self.narrow(), needsSpace)));
+              creation
+                  .map(
+                      it ->
+                          new TopicProtocol.Attach(true, it.spec(), self.narrow(), it.needsSpace()))
+                  .orElseGet(
+                      () ->
+                          new TopicProtocol.Attach(false, TopicSpec.UNSPECIFIED, self.narrow()))));
     } else if (isDeleting) {
       missing.add(
           new Request(TopicOrPartition.of(name), new TopicProtocol.Delete(latest.incarnation())));
@@ -257,15 +248,29 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
    * other shards, which must stay available while the topic's shard fails over.
    */
   private boolean awaitsTopic(int index) {
-    return topic == null
-        && shards.shardOf(TopicOrPartition.of(name, index))
-            == shards.shardOf(TopicOrPartition.of(name));
+    return topic == null && shardOf(index) == shards.shardOf(TopicOrPartition.of(name));
   }
 
+  /**
+   * A topic opens with all partitions of a shard, which start together, so that publishers do not
+   * change partitions at once. It stays open while it has any.
+   */
   private boolean isUsable() {
+    Set<Integer> incomplete = new HashSet<>();
+    partitions.forEach(
+        (index, route) -> {
+          if (route == null && !isOpen) {
+            incomplete.add(shardOf(index));
+          }
+        });
     return routes()
         .map(Route::local)
-        .anyMatch(each -> !each.isOverflow() && !awaitsTopic(each.index()));
+        .filter(each -> !each.isOverflow() && !awaitsTopic(each.index()))
+        .anyMatch(each -> !incomplete.contains(shardOf(each.index())));
+  }
+
+  private int shardOf(int partition) {
+    return shards.shardOf(TopicOrPartition.of(name, partition));
   }
 
   private Stream<Route> routes() {
@@ -273,7 +278,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private void onAttached(TopicProtocol.Attached attached) {
-    mayCreate = false; // it exists now
+    creation = Optional.empty(); // it exists now
     if (!attached.topic().equals(topic)) {
       topic = attached.topic();
       RemoteWatch.watchWith(getContext(), topic, new TopicEnded(topic));
@@ -287,7 +292,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
         shards.follow(TopicOrPartition.of(name, index), getContext().getSelf());
       }
     }
+    confirm(latest.revision());
     publish();
+  }
+
+  private void confirm(long revision) {
+    topic.tell(new TopicProtocol.GatewayConverged(getContext().getSelf().narrow(), revision));
   }
 
   private void onLocated(Located located) {
@@ -338,7 +348,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** Fails a SUB that has no reply yet. Other consumers subscribe again, and wait. */
   private void rejectSubscriptions(int shard, String reason) {
     for (TopicProtocol.Subscribe each : List.copyOf(unlocated)) {
-      if (shards.shardOf(TopicOrPartition.of(name, each.partition())) == shard) {
+      if (shardOf(each.partition()) == shard) {
         unlocated.remove(each);
         each.consumer().connection().tell(new SubscribeFailed(each.partition(), reason));
       }
@@ -349,8 +359,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void onLeaderChanged(int shard) {
     for (Route route : routes().toList()) {
       int index = route.local().index();
-      if (shards.shardOf(TopicOrPartition.of(name, index)) == shard
-          && shards.isDeposed(shard, route.actor())) {
+      if (shardOf(index) == shard && shards.isDeposed(shard, route.actor())) {
         onPartitionEnded(new PartitionEnded(index, route.actor(), End.LOST));
       }
     }
@@ -386,7 +395,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
 
   /** Notifies the topic's users of which partitions are reachable. */
   private void publish() {
-    if (isUsable()) {
+    isOpen = isUsable();
+    if (isOpen) {
       var open =
           new OpenTopic(
               name,
@@ -394,14 +404,13 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
               latest.ordersByKey(),
               TopicSettings.of(latest.settings().byName()),
               routes().map(Route::local).toList());
-      report(new TopicsProtocol.Opened(open, getContext().getSelf().narrow()));
+      report(new TopicsProtocol.Opened(open));
     } else {
-      report(
-          topic == null ? new TopicsProtocol.Detached(name) : new TopicsProtocol.Unavailable(name));
+      report(new TopicsProtocol.Unavailable(topic == null));
     }
   }
 
-  private void report(TopicsProtocol.Command event) {
+  private void report(TopicsProtocol.Report event) {
     topics.tell(new TopicsProtocol.FromGateway(name, getContext().getSelf().narrow(), event));
   }
 

@@ -12,9 +12,7 @@ import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.javadsl.Sink;
 import io.herald.broker.api.Countdown;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionResults;
-import io.herald.broker.request.ReplyCollector;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.PartitionId;
@@ -30,11 +28,9 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
@@ -50,9 +46,10 @@ import java.util.stream.Stream;
  */
 final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
-  /** Starts a topic, and runs {@code done} on any thread, with false if that must be repeated. */
+  /** Starts a topic, and always replies. */
   interface Waker {
-    void wake(ActorContext<?> loader, TopicName topic, Consumer<Boolean> done);
+    void wake(
+        ActorContext<?> loader, TopicName topic, ActorRef<StatusReply<PartitionResults>> replyTo);
   }
 
   /** The running and passivated topics of the node. */
@@ -112,7 +109,6 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   static final int STARTING_MAX = 3 * BATCH;
 
   private static final Duration BATCH_TIMEOUT = Duration.ofSeconds(1);
-  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final Duration TICK = Duration.ofSeconds(1);
   private static final Backoff LIST_BACKOFF =
       new Backoff(Duration.ofSeconds(2), Duration.ofSeconds(8));
@@ -351,11 +347,11 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     batch.add(start);
     starting.add(start);
     ActorRef<Command> self = getContext().getSelf();
-    waker.wake(
-        getContext(),
-        start.topic(),
-        isDone -> {
-          if (isDone) {
+    Consumer<StatusReply<PartitionResults>> next =
+        reply -> {
+          if (reply.isSuccess()
+              || (reply.getError() instanceof BrokerException refusal
+                  && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND)) {
             var unused =
                 activity
                     .started(start.topic(), start.isDue())
@@ -363,7 +359,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
           } else {
             self.tell(new Woken(start, false));
           }
-        });
+        };
+    waker.wake(getContext(), start.topic(), getContext().spawnAnonymous(Countdown.one(next)));
   }
 
   private void onWoken(Start start, boolean isDone) {
@@ -390,26 +387,5 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
           Duration.ofNanos(
               Math.min(BATCH_TIMEOUT.toNanos(), NodeClock.monotonicNanos() - batchNanos)));
     }
-  }
-
-  /**
-   * Wakes topics on any node, until they have replied or timed out.
-   *
-   * @param interval a command is lost if a node on its way still takes a dead node for the leader
-   */
-  static Waker repeating(BiConsumer<TopicName, ActorRef<PartitionReply>> ask, Duration interval) {
-    return (loader, topic, done) -> {
-      ActorRef<StatusReply<PartitionResults>> woken =
-          loader.spawnAnonymous(
-              Countdown.one(
-                  reply ->
-                      done.accept(
-                          reply.isSuccess()
-                              || (reply.getError() instanceof BrokerException refusal
-                                  && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND))));
-      var retry = new ReplyCollector.Retry(interval, true, to -> ask.accept(topic, to));
-      var collector = ReplyCollector.create(false, TIMEOUT, Optional.of(retry), woken);
-      ask.accept(topic, loader.spawnAnonymous(collector));
-    };
   }
 }

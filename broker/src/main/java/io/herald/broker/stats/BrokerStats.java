@@ -156,10 +156,6 @@ public final class BrokerStats {
     }
   }
 
-  public void remove(TopicName topic) {
-    topics.remove(topic);
-  }
-
   /**
    * All TCP connections. The ones that have {@link ClientStats#published} appear as producers in
    * /stats.

@@ -27,6 +27,7 @@ public final class ChannelStats extends PartitionedCounts {
   private final Map<Long, Client> clients = new ConcurrentHashMap<>();
   private volatile boolean paused;
   private volatile OrderBy orderBy = OrderBy.NONE;
+  private volatile boolean isConfirmed;
   private volatile Optional<LatencyWindow> latency = Optional.empty();
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
@@ -81,6 +82,15 @@ public final class ChannelStats extends PartitionedCounts {
 
   public void orderBy(OrderBy effective) {
     orderBy = effective;
+  }
+
+  /** Whether the partitions on all nodes are known to have the channel. */
+  public boolean isConfirmed() {
+    return isConfirmed;
+  }
+
+  public void confirmed(boolean isEverywhere) {
+    isConfirmed = isEverywhere;
   }
 
   /**

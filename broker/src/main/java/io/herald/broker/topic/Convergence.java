@@ -1,24 +1,29 @@
 package io.herald.broker.topic;
 
+import akka.actor.Address;
+import akka.actor.typed.ActorRef;
 import io.herald.broker.api.TopicProtocol.Converged;
+import io.herald.broker.api.TopicProtocol.GatewayConverged;
+import io.herald.broker.api.TopicProtocol.Notice;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.BitSet;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
-/** Tracks which state of a topic each of its partitions has reported. Not thread-safe. */
+/** Tracks which state of a topic its partitions and gateways have reported. Not thread-safe. */
 final class Convergence {
+  /** A node uses one gateway at a time, but a request of an earlier one can arrive late. */
+  private static final int GATEWAYS_PER_NODE = 3;
+
   private final Map<Integer, Converged> reports = new HashMap<>();
   private final BitSet reminded = new BitSet(); // since their last report
-
-  /** The revision that added each channel, until all partitions have reported it. */
-  private final Map<ChannelName, Long> added = new HashMap<>();
+  private final Map<ActorRef<Notice>, Long> gateways = new LinkedHashMap<>(); // oldest first
 
   /** Records a report. It may be older than the last, if the partition has restarted. */
   void add(Converged report) {
@@ -26,32 +31,7 @@ final class Convergence {
     reminded.clear(report.partition());
   }
 
-  /** Records the channels that a change has added. */
-  void changed(TopicState before, TopicState after) {
-    Set<ChannelName> channels = new HashSet<>(after.channels());
-    added.keySet().retainAll(channels);
-    before.channels().forEach(channels::remove);
-    channels.forEach(channel -> added.put(channel, after.revision()));
-  }
-
-  /** Whether a partition has yet to report one of these channels since a change added it. */
-  boolean isAdding(Set<ChannelName> channels) {
-    return channels.stream().anyMatch(added::containsKey);
-  }
-
-  /** Forgets the added channels that all partitions have reported. */
-  void confirm(TopicState topic) {
-    if (!added.isEmpty()) {
-      long reported =
-          IntStream.of(topic.spec().indexes())
-              .mapToLong(index -> revision(index, topic))
-              .min()
-              .orElse(-1);
-      added.values().removeIf(revision -> revision <= reported);
-    }
-  }
-
-  void clear() {
+  void forgetPartitions() {
     reports.clear();
   }
 
@@ -78,25 +58,41 @@ final class Convergence {
     return true;
   }
 
-  /** The paused ephemeral channels that no partition has. */
-  List<ChannelName> vanished(TopicState topic) {
-    return reportedByAll(topic.pausedEphemeral().stream(), topic);
+  /** The revision that all partitions have reached, or -1. */
+  long reportedByAll(TopicState topic) {
+    return IntStream.of(topic.spec().indexes())
+        .mapToLong(index -> revision(index, topic))
+        .min()
+        .orElse(-1);
   }
 
-  /** The durable channels that all partitions have found unused under this state. */
-  List<ChannelName> unused(TopicState topic) {
-    return reportedByAll(topic.channels().stream(), topic);
+  /** The channels that all partitions report under this state; see {@link Converged#absent}. */
+  Set<ChannelName> absentFromAll(TopicState topic) {
+    Set<ChannelName> absent = new TreeSet<>();
+    if (reportedByAll(topic) >= topic.revision()) {
+      absent.addAll(reports.get(0).absent());
+      IntStream.of(topic.spec().indexes()).forEach(n -> absent.retainAll(reports.get(n).absent()));
+    }
+    return absent;
   }
 
-  private List<ChannelName> reportedByAll(Stream<ChannelName> channels, TopicState topic) {
-    int[] indexes = topic.spec().indexes();
-    return channels
-        .filter(
-            channel ->
-                IntStream.of(indexes)
-                    .allMatch(
-                        index ->
-                            !lags(index, topic) && reports.get(index).absent().contains(channel)))
-        .toList();
+  void attach(ActorRef<Notice> gateway) {
+    gateways.remove(gateway);
+    Address node = gateway.path().address();
+    List<ActorRef<Notice>> ofNode =
+        gateways.keySet().stream().filter(each -> each.path().address().equals(node)).toList();
+    if (ofNode.size() == GATEWAYS_PER_NODE) {
+      gateways.remove(ofNode.get(0));
+    }
+    gateways.put(gateway, 0L);
+  }
+
+  void add(GatewayConverged report) {
+    gateways.computeIfPresent(report.gateway(), (any, known) -> Math.max(known, report.revision()));
+  }
+
+  /** The gateways that may lack a revision. */
+  List<ActorRef<Notice>> gatewaysBelow(long revision) {
+    return gateways.keySet().stream().filter(each -> gateways.get(each) < revision).toList();
   }
 }

@@ -3,12 +3,11 @@ package io.herald.broker.channel;
 import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
-import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
@@ -23,7 +22,6 @@ import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -82,17 +80,9 @@ class OpeningChannelTest {
     }
   }
 
-  private void drain() {
-    TestProbe<Done> drained = world.kit.createTestProbe();
-    channel.tell(new ChannelProtocol.Drain(drained.ref()));
-    drained.expectMessage(TIMEOUT, Done.getInstance());
-  }
-
   @Test
   void everyCallerGetsAReplyEvenIfTheStashOverflows() {
-    ask(WAITING_MAX);
-    drain();
-    ask(1);
+    ask(WAITING_MAX + 1);
     expectRefusals(1, "channel c is starting and has too many requests");
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
     channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
@@ -105,8 +95,7 @@ class OpeningChannelTest {
   void aChannelThatOpensWhileItsNodeIsStoppingAcceptsNoConsumers() {
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
     channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
-    drain();
-    channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
-    consumer.connection.expectMessage(TIMEOUT, new SubscribeFailed(0, "exiting"));
+    channel.tell(new ChannelProtocol.Move(world.kit.system().ignoreRef()));
+    consumer.connection.expectMessage(TIMEOUT, new ChannelMoved(0, channel));
   }
 }

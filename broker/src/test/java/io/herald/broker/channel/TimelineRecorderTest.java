@@ -137,7 +137,7 @@ class TimelineRecorderTest {
     TestConsumer.Received message = consumer.next();
     consumer.finish(message);
     TestProbe<Done> drained = kit.createTestProbe();
-    consumer.channel().tell(new ChannelProtocol.Drain(drained.ref()));
+    consumer.channel().tell(new ChannelProtocol.Move(drained.ref()));
     assertThat(timeline(consumer.channel(), message.offset()))
         .as("the drain has begun")
         .isNotEmpty();

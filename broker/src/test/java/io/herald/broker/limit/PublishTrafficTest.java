@@ -90,10 +90,10 @@ class PublishTrafficTest {
     TopicTraffic topic = limit(node, "publish-rate=1000");
     node.released(LOGS);
     now += PublishTraffic.RELEASED_MILLIS - 1;
-    node.sweep();
+    node.sweep(any -> false);
     assertThat(node.find(LOGS)).isSameAs(topic);
     now++;
-    node.sweep();
+    node.sweep(any -> false);
     assertThat(node.find(LOGS)).isNull();
   }
 
@@ -102,10 +102,10 @@ class PublishTrafficTest {
     TopicTraffic topic = limit(node);
     node.released(LOGS);
     limit(node);
-    node.sweep();
+    node.sweep(any -> false);
     assertThat(node.find(LOGS)).isSameAs(topic);
     node.released(LOGS);
-    node.sweep();
+    node.sweep(any -> false);
     assertThat(node.find(LOGS)).isNull();
   }
 
@@ -354,7 +354,7 @@ class PublishTrafficTest {
     topic.published("a", "h:1", Headers.NONE, 1, 1);
     assertThat(budget.bytes()).isPositive();
     now += 601_000;
-    node.sweep();
+    node.sweep(any -> false);
     assertThat(budget.bytes()).isZero();
   }
 

@@ -163,7 +163,7 @@ class ChannelLeaseTest {
       List<TestConsumer.Received> both = List.of(consumer.next(), consumer.next());
       ownership.valid(false);
       both.forEach(consumer::finish);
-      world.drain();
+      consumer.expectNothing(); // longer than the interval between flushes
       ownership.valid(true);
       world.drain();
       world.stop();

@@ -534,7 +534,7 @@ public final class PartitionWorld implements AutoCloseable {
   /** Drains the partition as a stopping node does, so that the channels' progress is stored. */
   public void drain() {
     TestProbe<Done> drained = kit.createTestProbe();
-    tell(new PartitionProtocol.Drain(drained.ref()));
+    tell(new PartitionProtocol.HandOff(drained.ref()));
     drained.expectMessage(TIMEOUT, Done.getInstance());
   }
 

@@ -166,6 +166,7 @@ class ReplyCollectorTest {
                   true,
                   Duration.ofMinutes(1),
                   Optional.of(new Retry(Duration.ofMillis(50), true, asked.ref()::tell)),
+                  Optional::empty,
                   answer.ref()));
       collector.tell(refused(PartitionReply.TOPIC, Reason.NOT_AVAILABLE)); // it is moving
       collector.tell(new Expected(List.of(0, 1), false));

@@ -46,7 +46,6 @@ class MessageSerializabilityTest {
           "ChannelProtocol$Ask",
           "ChannelProtocol$Close",
           "ChannelProtocol$CloseIfUnused",
-          "ChannelProtocol$Drain",
           "ChannelProtocol$Drop",
           "ChannelProtocol$Lost",
           "ChannelProtocol$Move",
@@ -56,7 +55,12 @@ class MessageSerializabilityTest {
           "ChannelProtocol$GetNeeded",
           "ChannelProtocol$GetNextWork",
           "PartitionProtocol$KeepAlive",
-          "TopicProtocol$Held",
+          "TopicLifecycle$Held",
+          "TopicLifecycle$Listed",
+          "TopicLifecycle$Loaded",
+          "TopicLifecycle$Purged",
+          "TopicLifecycle$Stored",
+          "TopicLifecycle$Timer",
           "ConnectionMessage$Administered",
           "ConnectionMessage$Refused",
           "ConnectionMessage$AuthAnswered",
@@ -74,7 +78,6 @@ class MessageSerializabilityTest {
           "TopicPartition$Resumed",
           "TopicPartition$Housekeeping",
           "Channel$Resumed",
-          "TopicProtocol$Drain",
           "PartitionEntity$Leave",
           "TopicProtocol$Leave",
           "TopicProtocol$PartitionReady",
@@ -86,7 +89,7 @@ class MessageSerializabilityTest {
           "DiskKeeper$DiskLow",
           "DiskKeeper$DiskChecked",
           "PartitionProtocol$Append", // sent in Appends
-          "PartitionProtocol$Drain",
+          "PartitionProtocol$Delete",
           "PartitionProtocol$HandOff",
           "PartitionProtocol$Read");
 

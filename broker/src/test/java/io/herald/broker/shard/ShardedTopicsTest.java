@@ -9,7 +9,6 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Adapter;
-import akka.actor.typed.javadsl.Behaviors;
 import akka.pattern.StatusReply;
 import akka.persistence.query.PersistenceQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
@@ -75,6 +74,7 @@ import io.herald.lookup.announce.Listing;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -176,7 +176,7 @@ class ShardedTopicsTest {
     var ids = (CurrentPersistenceIdsQuery) shared.history();
     var unused = shards.start(ids, ids);
     leadership.elect();
-    topics = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add), "topics");
+    topics = kit.spawn(Topics.create(shared, shards, 3, expansions::add), "topics");
   }
 
   /** Stops like a real node, which first stops using the topics. */
@@ -241,7 +241,7 @@ class ShardedTopicsTest {
     assertThat(rejected.getError()).hasMessageContaining("the disk is full");
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(dead, spec, true, replyTo));
 
-    var otherNode = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add));
+    var otherNode = kit.spawn(Topics.create(shared, shards, 3, expansions::add));
     TestProbe<StatusReply<Done>> opened = kit.createTestProbe();
     otherNode.tell(new TopicsProtocol.CreateTopic(dead, spec, opened.ref()));
     opened.expectMessage(TIMEOUT, StatusReply.ack());
@@ -270,7 +270,7 @@ class ShardedTopicsTest {
 
     leadership.elect();
     Await.until("all partitions run again", () -> shards.partitions() == 3);
-    topics = kit.spawn(Topics.create(shared, shards, true, 3, expansions::add));
+    topics = kit.spawn(Topics.create(shared, shards, 3, expansions::add));
   }
 
   @Test
@@ -312,7 +312,7 @@ class ShardedTopicsTest {
   void retriesDoNotFillTheQueueOfAShardWithoutALeader() {
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
-    for (int retry = 0; retry < 2 * ShardHost.UNROUTED_MAX; retry++) {
+    for (int retry = 0; retry < 2 * ShardHost.WAITING_MAX; retry++) {
       shards.tell(ORDERS, TopicProtocol.Wake.INSTANCE);
     }
     TestProbe<PartitionReply> replies = kit.createTestProbe();
@@ -340,10 +340,8 @@ class ShardedTopicsTest {
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     for (long earlier : List.of(1L, Long.MAX_VALUE)) {
       shards.tell(ORDERS, new TopicProtocol.Delete(earlier));
-      TestProbe<Done> deleted = kit.createTestProbe();
-      var delete = new PartitionProtocol.Delete(deleted.ref());
-      shards.tell(ORDERS, 0, new PartitionEntity.Forward(earlier, delete));
-      deleted.expectMessage(TIMEOUT, Done.getInstance());
+      var deleted = new PartitionProtocol.Converge(described(earlier, false).topic());
+      shards.tell(new PartitionId(ORDERS, earlier, 0), deleted);
       expectApplied(new PauseChannel(ARCHIVE, true));
       assertThat(shards.partitions()).isOne();
     }
@@ -446,7 +444,7 @@ class ShardedTopicsTest {
     TestProbe<PartitionReply> replyTo = kit.createTestProbe();
     PartitionProtocol.Ask ask =
         new PartitionProtocol.Ask(new EmptyChannel(ARCHIVE), 0, replyTo.ref());
-    shards.tell(ORDERS, 0, new PartitionEntity.Forward(1, ask));
+    shards.tell(new PartitionId(ORDERS, 1, 0), ask);
     PartitionReply.Refused refused =
         replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
     assertThat(refused.reason().reason()).isEqualTo(Reason.NOT_AVAILABLE);
@@ -454,18 +452,11 @@ class ShardedTopicsTest {
 
   @Test
   void requestsWaitingForATopicGetAReplyWhenTheNodeDrains() {
-    TestProbe<TopicProtocol.Command> neverOpen = kit.createTestProbe();
-    Topics.Router cluster =
-        (name, mayCreate, spec, needsSpace, owner) ->
-            Optional.of(
-                Behaviors.monitor(
-                    TopicProtocol.Command.class, neverOpen.ref(), Behaviors.ignore()));
-    ActorRef<TopicsProtocol.Command> stopping =
-        kit.spawn(Topics.create(shared, cluster, true, 1, message -> {}));
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     TestProbe<StatusReply<Done>> waiting = kit.createTestProbe();
     TestProbe<Done> drained = kit.createTestProbe();
-    stopping.tell(new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), waiting.ref()));
-    stopping.tell(new TopicsProtocol.Drain(drained.ref()));
+    topics.tell(new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), waiting.ref()));
+    topics.tell(new TopicsProtocol.Drain(drained.ref()));
     expectReason(waiting.receiveMessage(TIMEOUT), Reason.OUTCOME_UNKNOWN);
     drained.receiveMessage(TIMEOUT);
   }
@@ -512,7 +503,7 @@ class ShardedTopicsTest {
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     ActorRef<PartitionEntity.Command> entity = spawnPartition();
     ((TopicProtocol.Describe) nextEnvelope(sent).command()).replyTo().tell(described(1, true));
-    Await.until("the partition runs", () -> shards.partitions() == 1);
+    Await.until("the partition runs", () -> !announced.topics().isEmpty());
     TestProbe<TopicGateway.Located> gateway = kit.createTestProbe();
     entity.tell(new PartitionEntity.Locate(2, gateway.ref()));
     ((TopicProtocol.Describe) nextEnvelope(sent).command()).replyTo().tell(described(2, true));
@@ -568,7 +559,9 @@ class ShardedTopicsTest {
   void aCommandThatWaitsForTheParentFollowsItsKeyToTheChild() {
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     TestProbe<PartitionEntity.Inspected> reply = kit.createTestProbe();
-    shards.tell(ORDERS, 1, new PartitionEntity.Inspect(1, reply.ref()));
+    shards.tell(
+        new ShardHost.Envelope(
+            TopicOrPartition.of(ORDERS, 1), new PartitionEntity.Inspect(1, reply.ref()), 0));
     reply.expectNoMessage();
 
     leadership.split();
@@ -621,7 +614,7 @@ class ShardedTopicsTest {
   }
 
   @Test
-  void aRetriedChannelCreationDoesNotSkipAnUnavailablePartition() {
+  void aRetriedChannelCreationDoesNotSkipAnUnavailablePartitionEvenAfterAFailover() {
     createInTwoShards();
     assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
     var create = new CreateChannel(new ChannelName("new"), List.of());
@@ -632,6 +625,10 @@ class ShardedTopicsTest {
     assertThat(waiting.receiveMessage(TIMEOUT).isError()).isTrue();
 
     expectNoQuorum(answer(create));
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    leadership.elect();
+    expectNoQuorum(answer(create));
+    assertThat(shared.stats().topic(ORDERS).channel(create.channel()).isConfirmed()).isFalse();
     assertThat(subscribe(ALL)).isInstanceOf(ConnectionMessage.Subscribed.class);
 
     leadership.elect(1, 0);
@@ -860,7 +857,7 @@ class ShardedTopicsTest {
     for (int index : topic.spec().indexes()) {
       TestProbe<PartitionReply> replies = kit.createTestProbe();
       var ask = new PartitionProtocol.Ask(new DescribePartition(), 0, replies.ref());
-      shards.tell(ORDERS, index, new PartitionEntity.Forward(topic.incarnation(), ask));
+      shards.tell(new PartitionId(ORDERS, topic.incarnation(), index), ask);
       PartitionReply reply = replies.receiveMessage(TIMEOUT);
       if (!(reply instanceof PartitionReply.Answered answered
           && matches((PartitionDescription) answered.answer(), topic))) {

@@ -12,6 +12,7 @@ import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.ReplyCollector;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -66,29 +67,20 @@ class TopicLoaderTest {
 
   private ActorRef<TopicLoader.Command> loader(
       ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe) {
-    return loader(shardOf, probe, TIMEOUT);
-  }
-
-  private ActorRef<TopicLoader.Command> loader(
-      ToIntFunction<TopicOrPartition> shardOf, TestProbe<Beginning> probe, Duration retry) {
     return kit.spawn(
         TopicLoader.create(
             TopicLoaderTest::stored,
             shardOf,
-            TopicLoader.repeating(
-                (topic, replyTo) -> probe.ref().tell(new Beginning(topic, replyTo)), retry),
+            (loader, topic, replyTo) ->
+                probe
+                    .ref()
+                    .tell(
+                        new Beginning(
+                            topic,
+                            loader.spawnAnonymous(ReplyCollector.create(false, TIMEOUT, replyTo)))),
             new Idle(),
             loaded,
             isLoading -> {}));
-  }
-
-  @Test
-  void aLostCommandIsRepeated() {
-    TestProbe<Beginning> probe = kit.createTestProbe();
-    loader(key -> key.topic().equals("t7") ? 1 : 0, probe, Duration.ofMillis(10))
-        .tell(new TopicLoader.Leads(1, true));
-    Beginning lost = probe.receiveMessage(TIMEOUT);
-    assertThat(probe.receiveMessage(TIMEOUT)).isEqualTo(lost);
   }
 
   @Test

@@ -142,15 +142,15 @@ class FailingRequestTest {
     StatusReply<PartitionResults> opened =
         ask(to -> new TopicsProtocol.Ask(ORDERS, new CreateChannel(ARCHIVE, List.of()), to));
     assertThat(opened.isSuccess()).isTrue();
+    assertThat(refusal(new InTopic(true))).isEqualTo(Reason.NOT_STORED);
     for (boolean isChange : new boolean[] {false, true}) {
-      for (TopicRequest broken :
-          List.of(new InTopic(isChange), new InPartition(isChange), new InChannel(isChange))) {
+      for (TopicRequest broken : List.of(new InPartition(isChange), new InChannel(isChange))) {
         Object before = world.shared.directory().find(ORDERS);
         assertThat(refusal(broken))
             .as("%s", broken)
             .isEqualTo(isChange ? Reason.OUTCOME_UNKNOWN : Reason.NOT_AVAILABLE);
         publish(OTHERS);
-        if (isChange) { // the topic restarts from its stored state
+        if (isChange) { // the partition restarts from its stored state
           Await.until(
               "restart after " + broken,
               TIMEOUT,

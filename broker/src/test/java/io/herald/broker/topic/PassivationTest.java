@@ -60,10 +60,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
-/** Real topics with a very short idle timeout, as children of their topic and in a shard. */
+/** Real topics with a very short idle timeout. */
 @Order(1)
 class PassivationTest {
   private static final ChannelName CHANNEL = new ChannelName("c");
@@ -94,8 +92,7 @@ class PassivationTest {
             world.shared,
             isShared ? leadership : SoleLeader.INSTANCE,
             Optional::empty);
-    topics =
-        world.kit.spawn(Topics.create(world.shared, shards, isShared, partitions, message -> {}));
+    topics = world.kit.spawn(Topics.create(world.shared, shards, partitions, message -> {}));
     world.shared.directory().openedBy(topics);
     assertThat(
             shards.start(
@@ -113,10 +110,9 @@ class PassivationTest {
     world.close();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void anIdleTopicKeepsItsMessagesAttemptsAndCounters(boolean isShared) {
-    start(isShared, 1);
+  @Test
+  void anIdleTopicKeepsItsMessagesAttemptsAndCounters() {
+    start(false, 1);
     publish("a");
     publish("b");
     TestConsumer consumer = subscribe().ready(2);
@@ -141,10 +137,9 @@ class PassivationTest {
     assertThat(world.shared.stats().topics()).isEmpty();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void timersStillFire(boolean isShared) {
-    start(isShared, 1);
+  @Test
+  void timersStillFire() {
+    start(false, 1);
     apply(new ConfigChange(Optional.empty(), Map.of("ttl", "1s", "retention-age", "3s")));
     publish("expires");
     Await.until("it has expired", () -> count(Count.EXPIRED) == 1);
@@ -157,10 +152,9 @@ class PassivationTest {
         "the held message has expired", () -> stats().isIdle() && stats().value(Count.DEPTH) == 0);
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aLowDiskTakesTheFinishedMessagesOfIdleTopics(boolean isShared) {
-    start(isShared, 1);
+  @Test
+  void aLowDiskTakesTheFinishedMessagesOfIdleTopics() {
+    start(false, 1);
     publish("a");
     apply(new EmptyChannel(CHANNEL));
     awaitIdle();
@@ -169,10 +163,9 @@ class PassivationTest {
     Await.until("it is deleted", () -> stats().value(Count.STORED) == 0);
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void anEphemeralChannelKeepsItsTopicRunning(boolean isShared) {
-    start(isShared, 2);
+  @Test
+  void anEphemeralChannelKeepsItsTopicRunning() {
+    start(false, 2);
     var ephemeral = new ChannelName("e#ephemeral");
     apply(new CreateChannel(ephemeral, List.of()));
     long before = world.shared.stats().passivations();
@@ -182,10 +175,9 @@ class PassivationTest {
     awaitIdle();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void clientsStartAnIdleTopicHoweverFullTheBudgetIs(boolean isShared) {
-    start(isShared, 1);
+  @Test
+  void clientsStartAnIdleTopicHoweverFullTheBudgetIs() {
+    start(false, 1);
     awaitIdle();
     overdrawBudget();
     publish("a");
@@ -199,10 +191,9 @@ class PassivationTest {
     this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(name, replyTo));
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void housekeepingStartsAnIdleTopicHoweverFullTheBudgetIs(boolean isShared) {
-    start(isShared, 1);
+  @Test
+  void housekeepingStartsAnIdleTopicHoweverFullTheBudgetIs() {
+    start(false, 1);
     publish("a");
     apply(new EmptyChannel(CHANNEL));
     awaitIdle();
@@ -234,23 +225,18 @@ class PassivationTest {
   }
 
   /** Each operation starts at a random moment of a passivation. */
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void clientsDoNotNoticeAPassivation(boolean isShared) {
+  @Test
+  void clientsDoNotNoticeAPassivation() {
     long seed = Long.getLong("herald.model.seed", System.nanoTime());
     System.out.println("-Dherald.model.seed=" + seed);
     SplittableRandom random = new SplittableRandom(seed);
-    start(isShared, 3);
+    start(true, 3);
     ActorRef<ShardHost.Command> host =
         NodeActors.on(world.kit.system(), "akka://partition", ShardHost.NAME);
     var check = new TopicProtocol.CheckIdle(0, world.kit.system().ignoreRef());
     int published = 0;
     for (int round = Volume.of(100, 1_000); round > 0; round--) {
-      if (isShared) {
-        host.tell(new ShardHost.Envelope(TopicOrPartition.of(name), check, 0));
-      } else {
-        topics.tell(new TopicsProtocol.CheckIdle(name, check));
-      }
+      host.tell(new ShardHost.Envelope(TopicOrPartition.of(name), check, 0));
       LockSupport.parkNanos(random.nextLong(1L << random.nextInt(16, 23)));
       if (random.nextInt(4) == 0) {
         apply(new PauseChannel(CHANNEL, random.nextBoolean()));

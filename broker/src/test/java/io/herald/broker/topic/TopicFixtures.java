@@ -32,7 +32,7 @@ public final class TopicFixtures {
     var shards = new Shards(world.kit.system(), world.shared, leadership, Optional::empty);
     shards.start(Source::empty, Source::empty).toCompletableFuture().join();
     ActorRef<TopicsProtocol.Command> topics =
-        world.kit.spawn(Topics.create(world.shared, shards, shards.isShared(), 1, message -> {}));
+        world.kit.spawn(Topics.create(world.shared, shards, 1, message -> {}));
     world.shared.directory().openedBy(topics);
     return topics;
   }

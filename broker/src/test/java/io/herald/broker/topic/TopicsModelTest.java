@@ -2,7 +2,6 @@ package io.herald.broker.topic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.Done;
 import akka.actor.AbstractScheduler;
 import akka.actor.Cancellable;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -18,6 +17,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.HeaderFilter;
@@ -38,6 +38,7 @@ import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
@@ -53,6 +54,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Volume;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -69,6 +71,8 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -99,7 +103,6 @@ class TopicsModelTest {
   }
 
   private Random random;
-  private boolean isShared;
   private TopicDirectory directory;
   private ActorRef<TopicsProtocol.Command> topics;
   private final Map<TopicName, Stored> store = new HashMap<>();
@@ -145,10 +148,8 @@ class TopicsModelTest {
   @Test
   void aGatewayIsReleasedOnceItHasNeitherPublishersNorConsumers() {
     TopicName name = NAMES.get(0);
-    isShared = true;
     directory = new TopicDirectory();
-    Topics.Router router = (topic, mayCreate, spec, needsSpace, user) -> start(topic, mayCreate);
-    topics = kit.spawn(Topics.create(context(), router, true, 1, message -> {}));
+    topics = kit.spawn(Topics.create(context(), new Router(this::start), 1, message -> {}));
     topics.tell(new TopicsProtocol.Open(name, kit.system().ignoreRef()));
     SimulatedTopic gateway = running.get(0);
     gateway.act(true);
@@ -171,21 +172,18 @@ class TopicsModelTest {
   }
 
   @Test
-  void aStoredTopicStillExistsAfterItsStartWasRejected() {
-    TopicName name = NAMES.get(0);
+  void eachCallerWaitsUntilItsDeadline() {
     directory = new TopicDirectory();
-    List<TopicName> starts = new ArrayList<>();
-    Topics.Router router =
-        (topic, mayCreate, spec, needsSpace, user) -> {
-          starts.add(topic);
-          user.tell(new TopicsProtocol.NotCreated(topic, "too many requests are waiting"));
-          return Optional.empty();
-        };
-    topics = kit.spawn(Topics.create(context(), router, false, 1, message -> {}));
-    topics.tell(new TopicsProtocol.Passivated(name));
-    topics.tell(new TopicsProtocol.DeleteTopic(name, kit.system().ignoreRef()));
-    topics.tell(new TopicsProtocol.DeleteTopic(name, kit.system().ignoreRef()));
-    assertThat(starts).containsExactly(name, name);
+    topics = kit.spawn(Topics.create(context(), new Router(this::start), 1, message -> {}));
+    TestInbox<ConnectionMessage.Message> callers = TestInbox.create();
+    for (int n = 0; n < 2; n++) {
+      topics.tell(new TopicsProtocol.Open(NAMES.get(0), callers.getRef()));
+      ManualScheduler.pass(10_000);
+    }
+    for (int n = 0; n < 2; n++) {
+      ManualScheduler.pass(10_000);
+      assertThat(callers.getAllReceived()).singleElement().isInstanceOf(OpenFailed.class);
+    }
     kit.stop(topics);
   }
 
@@ -194,12 +192,11 @@ class TopicsModelTest {
         new Random(
             new SplittableRandom(seed)
                 .nextLong()); // otherwise adjacent seeds start with similar values
-    isShared = random.nextBoolean();
     directory = new TopicDirectory();
     store.clear();
     List.<List<?>>of(running, late, unanswered, answered).forEach(List::clear);
     steps.setLength(0);
-    topics = kit.spawn(Topics.create(context(), this::topic, isShared, 1, message -> {}));
+    topics = kit.spawn(Topics.create(context(), new Router(this::topic), 1, message -> {}));
     for (int i = 0; i < STEPS_PER_RUN; i++) {
       begin();
       if (random.nextInt(5) < 2) {
@@ -330,12 +327,41 @@ class TopicsModelTest {
 
   // ---- topics
 
-  private Optional<Behavior<TopicProtocol.Command>> topic(
-      TopicName name,
-      boolean mayCreate,
-      TopicSpec spec,
-      boolean needsSpace,
-      ActorRef<TopicsProtocol.Command> user) {
+  private final class Router implements Topics.Router {
+    private final BiFunction<TopicName, Boolean, Behavior<TopicProtocol.Command>> gateways;
+
+    Router(BiFunction<TopicName, Boolean, Behavior<TopicProtocol.Command>> gateways) {
+      this.gateways = gateways;
+    }
+
+    @Override
+    public Behavior<TopicProtocol.Command> gateway(
+        TopicName name, Optional<Topics.Creation> creation, ActorRef<TopicsProtocol.Command> user) {
+      return gateways.apply(name, creation.isPresent());
+    }
+
+    @Override
+    public void ask(TopicName name, TopicProtocol.Ask ask) {
+      running.stream().filter(each -> each.name.equals(name)).forEach(it -> it.commands.add(ask));
+    }
+
+    @Override
+    public ReplyCollector.Retry retry(Consumer<ActorRef<PartitionReply>> asking) {
+      return new ReplyCollector.Retry(Duration.ofSeconds(3), true, asking);
+    }
+
+    @Override
+    public Duration timeout(boolean isChange) {
+      return Duration.ofSeconds(25);
+    }
+
+    @Override
+    public Optional<String> storeTrouble() {
+      return Optional.empty();
+    }
+  }
+
+  private Behavior<TopicProtocol.Command> topic(TopicName name, boolean mayCreate) {
     if (random.nextInt(50) == 0) {
       steps.append(" bug at the start of ").append(name).append(',');
       hasBug = true;
@@ -344,16 +370,10 @@ class TopicsModelTest {
     return start(name, mayCreate);
   }
 
-  /** Returns a gateway, or starts the topic as the ShardHost does. */
-  private Optional<Behavior<TopicProtocol.Command>> start(TopicName name, boolean mayCreate) {
+  private Behavior<TopicProtocol.Command> start(TopicName name, boolean mayCreate) {
     SimulatedTopic played = new SimulatedTopic(name, mayCreate);
     running.add(played);
-    Behavior<TopicProtocol.Command> behavior = Behaviors.<Object>setup(played::start).narrow();
-    if (isShared) {
-      return Optional.of(behavior);
-    }
-    played.behavior = behavior;
-    return Optional.empty();
+    return Behaviors.<Object>setup(played::start).narrow();
   }
 
   /** A simulated topic with its partition. It acts only when the test tells it to. */
@@ -364,7 +384,6 @@ class TopicsModelTest {
     private final boolean mayCreate;
     private final Deque<Object> commands = new ArrayDeque<>();
     private ActorRef<Object> actor;
-    private Behavior<TopicProtocol.Command> behavior; // null for a gateway, and once it is spawned
     boolean isOpen;
     boolean isDeleting;
     boolean isReleased;
@@ -383,7 +402,8 @@ class TopicsModelTest {
             }
             if (command == TopicProtocol.Release.INSTANCE) {
               isReleased = true;
-            } else if (!(command instanceof TopicProtocol.Demand)) {
+            } else if (!(command instanceof TopicProtocol.Demand)
+                || command == TopicProtocol.Demand.DELETION) {
               commands.add(command);
             }
             return Behaviors.same();
@@ -391,35 +411,25 @@ class TopicsModelTest {
     }
 
     void act(boolean isWell) {
-      if (behavior != null) {
-        kit.spawn(behavior);
-        behavior = null;
-      }
       int dice = isWell ? 99 : random.nextInt(100);
       Stored stored = store.getOrDefault(name, Stored.NO);
       if (isReleased) {
         commands.forEach(this::handle);
         commands.clear();
-        tell("reports late", new TopicsProtocol.Closed(name));
+        tell("reports late", new TopicsProtocol.Closed());
         end("is released");
       } else if (dice < 4) {
         end("fails");
-        if (!isShared) {
-          topics.tell(new TopicsProtocol.Failed(name));
-          var unused = TopicsModelTest.this.start(name, false);
-        }
       } else if (isDeleting
           || stored == Stored.HALF_DELETED
           || (stored == Stored.NO && !mayCreate && !isOpen)) {
         close();
       } else if (!isOpen) {
         open(dice);
-      } else if (isShared && dice < 8) {
+      } else if (dice < 8) {
         isOpen = false;
-        tell(
-            "is away",
-            dice < 6 ? new TopicsProtocol.Unavailable(name) : new TopicsProtocol.Detached(name));
-      } else if (isShared && dice < 10) {
+        tell("is away", new TopicsProtocol.Unavailable(dice < 6));
+      } else if (dice < 10) {
         close();
       } else if (!commands.isEmpty()) {
         handle(commands.remove());
@@ -428,9 +438,7 @@ class TopicsModelTest {
 
     private void open(int dice) {
       if (dice < 12) {
-        tell("is refused", new TopicsProtocol.OpenRefused(name, "no space"));
-      } else if (dice < 16 && !isShared) {
-        tell("is unreadable", new TopicsProtocol.Unreadable(name, "bad disk"));
+        tell("is refused", new TopicsProtocol.OpenRefused("no space"));
       } else {
         isOpen = true;
         store.put(name, Stored.YES);
@@ -438,8 +446,7 @@ class TopicsModelTest {
         PartitionRef partition = new PartitionRef(0, actor.narrow(), true);
         tell(
             "is open",
-            new TopicsProtocol.Opened(
-                new OpenTopic(name, TopicSpec.of(1), List.of(partition)), actor.narrow()));
+            new TopicsProtocol.Opened(new OpenTopic(name, TopicSpec.of(1), List.of(partition))));
       }
     }
 
@@ -450,7 +457,7 @@ class TopicsModelTest {
           .append(" handles ")
           .append(command.getClass().getSimpleName())
           .append(',');
-      if (command instanceof TopicProtocol.Delete) {
+      if (command == TopicProtocol.Demand.DELETION) {
         isDeleting = true;
         store.put(name, Stored.HALF_DELETED);
       } else if (command instanceof TopicProtocol.Ask ask) {
@@ -460,8 +467,6 @@ class TopicsModelTest {
         subscribe.consumer().connection().tell(new Subscribed(0, null));
       } else if (command instanceof PartitionProtocol.Append append) {
         append.replyTo().tell(new AppendReply.Appended(append.token(), 1, false));
-      } else if (command instanceof TopicProtocol.Drain drain) {
-        drain.replyTo().tell(Done.getInstance());
       } else {
         throw new AssertionError("unhandled " + command);
       }
@@ -470,13 +475,13 @@ class TopicsModelTest {
     private void close() {
       store.put(name, Stored.NO);
       closed.add(name);
-      tell("is closed", new TopicsProtocol.Closed(name));
+      tell("is closed", new TopicsProtocol.Closed());
       end("ends");
     }
 
-    private void tell(String what, TopicsProtocol.Command event) {
+    private void tell(String what, TopicsProtocol.Report event) {
       steps.append(' ').append(name).append(' ').append(what).append(',');
-      topics.tell(isShared ? new TopicsProtocol.FromGateway(name, actor.narrow(), event) : event);
+      topics.tell(new TopicsProtocol.FromGateway(name, actor.narrow(), event));
     }
 
     private void end(String how) {

@@ -33,6 +33,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,9 +46,9 @@ import org.slf4j.LoggerFactory;
  * following ──elected──► leading ──resigned──► stopping ──all entities stopped──► following
  * </pre>
  *
- * <p>An entity starts with its first command, and is restarted from the store if it fails. Commands
- * wait, for a limited time, while their shard has no leader or their entity cannot run. Delivery is
- * at most once, so senders retry.
+ * <p>An entity starts with its first command, and is restarted from the store if it fails. Entities
+ * stash nothing: commands wait here, for a limited time, while their shard has no leader, and until
+ * their entity sends {@link Resume}. Delivery is at most once, so senders retry.
  *
  * <p>An entity belongs to the shard in which it started. If a split moves its key, the successor
  * starts only after it has stopped.
@@ -62,14 +63,14 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** The backoff starts over after an entity has run for this long. */
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
 
-  /** Maximum number of waiting commands on this node; any more are rejected. */
-  static final int WAITING_MAX = 20_000;
-
   /**
-   * The limit for commands without a leader, which leaves room for those of healthy shards. They
-   * are all sent after an election, so they must also fit into the outbound queue of Artery.
+   * Maximum number of waiting commands on this node; any more are rejected. They may all be sent
+   * after an election, so they must fit into the outbound queue of Artery.
    */
-  public static final int UNROUTED_MAX = 10_000;
+  public static final int WAITING_MAX = 10_000;
+
+  /** The share of each entity and shard beyond that limit, so that stuck ones block no others. */
+  private static final int WAITING_MIN = 16;
 
   /** Outlasts a failover, but is shorter than the timeouts of requests, which get the reason. */
   private static final Duration WAIT_MAX = Duration.ofSeconds(15);
@@ -90,9 +91,6 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
     /** The command that makes an entity flush its state and stop. */
     Object stopCommand(TopicOrPartition key);
-
-    /** Called when an entity has failed, before it is restarted. */
-    void failed(TopicOrPartition key);
 
     /** Called when keys have left this node. The predicate is valid only during the call. */
     void released(Predicate<TopicOrPartition> isElsewhere);
@@ -140,17 +138,20 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** Stops all entities permanently, because the node is shutting down. */
   public record Stop(CompletableFuture<Done> stopped) implements Command {}
 
-  /** An entity is about to stop by itself; later commands are for its successor. */
-  public record Passivate(TopicOrPartition key) implements Command {}
+  /** A command that its entity handles even while it is starting. */
+  public interface Urgent extends NodeMessage {}
 
   /**
-   * Like {@link Passivate}, but loses no command: the entity receives {@code confirmation} after
-   * its last one, and then stops or sends {@link Resume}.
+   * Holds back an entity's commands. It receives {@code confirmation} after its last one, and then
+   * sends {@link Resume}, or stops and leaves the rest to its successor.
    */
   public record Hold(TopicOrPartition key, Object confirmation) implements Command {}
 
-  /** An entity keeps running after {@link Hold}. */
+  /** An entity has started, or keeps running after {@link Hold}. */
   public record Resume(TopicOrPartition key) implements Command {}
+
+  /** An entity cannot start. Its waiting commands go to {@code reply}, which runs in this actor. */
+  public record Discard(TopicOrPartition key, Consumer<NodeMessage> reply) implements Command {}
 
   private record MayStart(Entity entity) implements Command {}
 
@@ -182,7 +183,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     final TopicOrPartition key;
     final Queue<Waiting> waiting = new ArrayDeque<>(1);
     ActorRef<Object> actor; // null until it may start, and after it has failed
-    boolean isPassivating;
+    boolean isHeld;
     long startedNanos;
     int restarts;
 
@@ -234,8 +235,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       onMayStart(may.entity());
     } else if (command instanceof Restart restart) {
       awaitWrites(restart.entity());
-    } else if (command instanceof Passivate passivate) {
-      running(passivate.key()).ifPresent(entity -> entity.isPassivating = true);
+    } else if (command instanceof Discard discard) {
+      running(discard.key()).stream()
+          .flatMap(entity -> take(entity.waiting).stream())
+          .forEach(each -> discard.reply().accept(each.envelope().command()));
     } else if (command instanceof Hold hold) {
       running(hold.key()).ifPresent(entity -> onHold(entity, hold.confirmation()));
     } else if (command instanceof Resume resume) {
@@ -297,7 +300,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       NodeActors.on(getContext().getSystem(), address(leader.get().node()), NAME)
           .tell(new Envelope(envelope.key(), envelope.command(), leader.get().epoch()));
     } else {
-      hold(unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()), command, UNROUTED_MAX);
+      hold(unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()), command);
     }
   }
 
@@ -319,17 +322,21 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       entity = new Entity(shard, key);
       shard.entities.add(entity);
       byKey.put(key, entity);
-      hold(entity.waiting, command, WAITING_MAX);
+      hold(entity.waiting, command);
       awaitWrites(entity);
-    } else if (entity.actor == null || entity.isPassivating || entity.shard != shard) {
-      hold(entity.waiting, command, WAITING_MAX);
+    } else if (entity.actor == null
+        || (entity.isHeld && !(command.envelope().command() instanceof Urgent))
+        || entity.shard != shard) {
+      hold(entity.waiting, command);
     } else {
       entity.actor.tell(command.envelope().command());
     }
   }
 
-  private void hold(Queue<Waiting> queue, Waiting command, int limit) {
-    if (held.size() >= limit && !held.contains(command.envelope())) {
+  private void hold(Queue<Waiting> queue, Waiting command) {
+    if (held.size() >= WAITING_MAX
+        && queue.size() >= WAITING_MIN
+        && !held.contains(command.envelope())) {
       reject(command, "too many requests are waiting for a leader");
     } else if (held.add(command.envelope())) {
       queue.add(command);
@@ -358,7 +365,6 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   // ---- entities
 
-  /** Starts an entity at once if possible, so that a burst of new ones does not fill the queue. */
   private void awaitWrites(Entity entity) {
     ActorRef<Command> self = getContext().getSelf();
     CompletableFuture<Done> written = entity.shard.ownership.awaitWrites().toCompletableFuture();
@@ -378,26 +384,13 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       return;
     }
     Behavior<Object> behavior =
-        LeadershipLostException.expectedBy(
-            startingWith(take(entity.waiting), factory.create(entity.key, shard.ownership)));
+        LeadershipLostException.expectedBy(factory.create(entity.key, shard.ownership));
     entity.actor = getContext().spawnAnonymous(behavior, factory.props(entity.key));
     getContext().watch(entity.actor);
     byActor.put(entity.actor, entity);
     entity.startedNanos = NodeClock.monotonicNanos();
-  }
-
-  /**
-   * Delivers the first commands before any other message. Otherwise, a new topic could finish its
-   * recovery and stop before it receives the command that creates it.
-   */
-  private static Behavior<Object> startingWith(List<Waiting> commands, Behavior<Object> entity) {
-    return Behaviors.withStash(
-        commands.size(),
-        first -> {
-          commands.forEach(command -> first.stash(command.envelope().command()));
-          commands.clear(); // Akka keeps the initial behavior
-          return first.unstashAll(entity);
-        });
+    entity.isHeld = true;
+    reroute(entity.waiting); // delivers the urgent ones
   }
 
   private Optional<Entity> running(TopicOrPartition key) {
@@ -405,12 +398,12 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   }
 
   private static void onHold(Entity entity, Object confirmation) {
-    entity.isPassivating = true;
+    entity.isHeld = true;
     entity.actor.tell(confirmation);
   }
 
   private void onResume(Entity entity) {
-    entity.isPassivating = false;
+    entity.isHeld = false;
     reroute(entity.waiting);
   }
 
@@ -418,13 +411,11 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private void onTerminated(Entity entity, Throwable failure) {
     Shard shard = entity.shard;
     entity.actor = null;
-    entity.isPassivating = false;
     if (failure == null || shard.isStopping || hasMoved(entity)) {
       remove(entity);
       finishStopping(shard);
       return;
     }
-    factory.failed(entity.key);
     long now = NodeClock.monotonicNanos();
     String ending = failure instanceof LeadershipLostException ? restartLog.suffix(now) : null;
     if (ending != null) { // Akka has logged any other failure

@@ -32,6 +32,8 @@ class ShardHostTest {
   /** The first message of each entity, or the reason for a rejection. */
   private final Queue<Object> outcomes = new ConcurrentLinkedQueue<>();
 
+  private volatile ActorRef<ShardHost.Command> host;
+
   @AfterEach
   void stop() {
     kit.shutdownTestKit();
@@ -40,7 +42,7 @@ class ShardHostTest {
   @Test
   void everyEntityOfALargeBurstStartsWithItsCommand() {
     int count = ShardHost.WAITING_MAX + 1000;
-    ActorRef<ShardHost.Command> host = kit.spawn(ShardHost.create(SoleLeader.INSTANCE, new Once()));
+    host = kit.spawn(ShardHost.create(SoleLeader.INSTANCE, new Once()));
     host.tell(new ShardHost.Elected(0, SoleLeader.INSTANCE));
     for (int n = 0; n < count; n++) {
       var key = new TopicOrPartition("t" + n, TopicOrPartition.NONE);
@@ -58,7 +60,7 @@ class ShardHostTest {
       allSent.join();
       return Behaviors.setup(
           context -> {
-            context.getSelf().tell("recovered");
+            host.tell(new ShardHost.Resume(key));
             return Behaviors.receiveMessage(
                 first -> {
                   outcomes.add(first);
@@ -75,11 +77,6 @@ class ShardHostTest {
     @Override
     public Object stopCommand(TopicOrPartition key) {
       return Command.STOP;
-    }
-
-    @Override
-    public void failed(TopicOrPartition key) {
-      outcomes.add("failed");
     }
 
     @Override

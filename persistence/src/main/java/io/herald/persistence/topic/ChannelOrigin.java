@@ -9,7 +9,14 @@ import java.util.List;
  *     channel from a deleted one with the same name; 0 if there can be none
  * @param from the first offset in each partition; empty = the next message. If it is not empty, a
  *     partition that it lacks starts at its oldest message
+ * @param isPending whether a partition may still accept messages without the channel. Until all
+ *     have reported it, its creation is acknowledged only if all reply, even after a failover
  */
-public record ChannelOrigin(long revision, List<PartitionOffset> from) {
-  public static final ChannelOrigin NONE = new ChannelOrigin(0, List.of());
+public record ChannelOrigin(long revision, List<PartitionOffset> from, boolean isPending) {
+  public static final ChannelOrigin NONE = new ChannelOrigin(0, List.of(), false);
+
+  /** Whether the channel stops being pending once all partitions have reported this revision. */
+  public boolean isConfirmedBy(long reported) {
+    return isPending && revision <= reported;
+  }
 }

@@ -23,9 +23,13 @@ public sealed interface TopicEvent {
     /** A channel that is added to a topic; see {@link ChannelOrigin#from}. */
     public static ChannelCreated in(
         TopicState topic, ChannelName channel, List<PartitionOffset> from) {
-      return new ChannelCreated(channel, new ChannelOrigin(topic.revision() + 1, from));
+      boolean isPending = topic.spec().indexes().length > 1; // the first one always has to reply
+      return new ChannelCreated(channel, new ChannelOrigin(topic.revision() + 1, from, isPending));
     }
   }
+
+  /** All partitions have reported this revision; see {@link ChannelOrigin#isPending}. */
+  record ChannelsConfirmed(long revision) implements TopicEvent {}
 
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}
 

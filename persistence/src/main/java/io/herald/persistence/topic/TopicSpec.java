@@ -48,7 +48,9 @@ public record TopicSpec(
 
   /** The partitions after an event, which may add some. */
   public TopicSpec apply(TopicEvent event) {
-    if (event instanceof TopicEvent.PartitionsAdded added) {
+    if (event instanceof TopicEvent.TopicCreated created) {
+      return created.spec();
+    } else if (event instanceof TopicEvent.PartitionsAdded added) {
       return expanded(added.partitions(), added.keepsKeys());
     }
     return event == TopicEvent.OverflowAdded.INSTANCE

@@ -166,6 +166,15 @@ public record TopicState(
     if (event instanceof ChannelCreated created) {
       return withChannel(created);
     }
+    if (event instanceof TopicEvent.ChannelsConfirmed confirmed) {
+      SortedMap<ChannelName, ChannelOrigin> all = new TreeMap<>(origins);
+      all.replaceAll(
+          (channel, origin) ->
+              origin.isConfirmedBy(confirmed.revision())
+                  ? new ChannelOrigin(origin.revision(), origin.from(), false)
+                  : origin);
+      return withChannels(new TreeSet<>(channels), all, config);
+    }
     if (event instanceof ChannelDeleted deleted) {
       return withoutChannel(deleted.channel());
     }

@@ -32,6 +32,7 @@ class TopicRecordsTest extends GoldenFilesTest {
     return Map.ofEntries(
         entry("TopicCreated", new TopicCreated(1_800_000_000_000L, new TopicSpec(3, true))),
         entry("ChannelCreated", new ChannelCreated(A)),
+        entry("ChannelsConfirmed", new TopicEvent.ChannelsConfirmed(7)),
         entry("ChannelDeleted", new ChannelDeleted(new ChannelName("archive.2"))),
         entry("PartitionsAdded", new PartitionsAdded(300, false)),
         entry("OverflowAdded", TopicEvent.OverflowAdded.INSTANCE),

@@ -1,0 +1,738 @@
+package io.herald.broker.topic;
+
+import akka.Done;
+import akka.actor.typed.ActorRef;
+import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicProtocol.Ask;
+import io.herald.broker.api.TopicProtocol.Attach;
+import io.herald.broker.api.TopicProtocol.Attached;
+import io.herald.broker.api.TopicProtocol.CheckIdle;
+import io.herald.broker.api.TopicProtocol.Command;
+import io.herald.broker.api.TopicProtocol.Converged;
+import io.herald.broker.api.TopicProtocol.Delete;
+import io.herald.broker.api.TopicProtocol.Describe;
+import io.herald.broker.api.TopicProtocol.Described;
+import io.herald.broker.api.TopicProtocol.GatewayConverged;
+import io.herald.broker.api.TopicProtocol.Gone;
+import io.herald.broker.api.TopicProtocol.Leave;
+import io.herald.broker.api.TopicProtocol.NotCreated;
+import io.herald.broker.api.TopicProtocol.NotDescribed;
+import io.herald.broker.api.TopicProtocol.Notice;
+import io.herald.broker.api.TopicProtocol.PartitionIdle;
+import io.herald.broker.api.TopicProtocol.Refused;
+import io.herald.broker.api.TopicProtocol.Wake;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Change.OpenChannels;
+import io.herald.broker.request.OrderingRules;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.TopicRequest;
+import io.herald.config.ChannelSettings;
+import io.herald.lookup.announce.Listing;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.IntStream;
+
+/**
+ * The rules of a topic's lifecycle: each input changes the phase and returns the {@link Effect}s
+ * that {@link Topic} executes. It has no clock and does no I/O, and uses actor references only as
+ * addresses. Not thread-safe.
+ *
+ * <pre>
+ * phase     input                    next      effects
+ * LOADING   Loaded, with repairs     LOADING   store the repaired state
+ *           Loaded, Stored           by state  resume; no topic: ABSENT, live: OPEN,
+ *                                              deleted: DELETING
+ * ABSENT    (on entry)                         hold
+ *           Attach that creates      CREATING  resume, query the other servers
+ *           Held                     STOPPED
+ * CREATING  Listed, without room     ABSENT    reject the gateways
+ *           Listed                   CREATING  store the creation
+ *           Stored                   OPEN      send the state
+ * OPEN      Ask                      OPEN      store its events, if any; then ask the partitions
+ *           Stored, Timer.RESEND     OPEN      send the state
+ *           Delete                   DELETING  store the deletion, after the earlier changes
+ *           Timer.IDLE, CheckIdle    QUERYING  if it is unused: query the partitions
+ * QUERYING  all partitions idle      HOLDING   hold
+ * HOLDING   Held                     STOPPED   passivate the partitions
+ * (both)    any use or write         OPEN      resume, and handle it as in OPEN
+ * DELETING  Stored, Timer.RESEND     DELETING  send the state
+ *           all partitions Converged PURGING   hold
+ * PURGING   Held                     PURGING   purge the topic's log
+ *           Purged                   STOPPED   tell the gateways that the topic is Gone
+ * any       Leave                    STOPPED   once no write or purge is in progress
+ * </pre>
+ *
+ * <p><b>Waiting.</b> The {@code ShardHost} holds back all commands from the start, and from each
+ * "hold", until the next "resume". If the topic stops instead, they go to its successor. Here, a
+ * command waits only for the write in progress.
+ *
+ * <p><b>Convergence.</b> "Send the state" goes to each partition and gateway that has not reported
+ * it, and is repeated until all have. The topic never waits for a partition to start. A deletion is
+ * a state like any other, except that a partition reports it only after it has purged its data.
+ *
+ * <p><b>A deletion during a start</b> therefore needs no rule. While the topic is LOADING, the
+ * command waits in the host. While it is CREATING, no sender knows its incarnation, so the command
+ * is for an earlier topic and is ignored. A partition that is still starting gets the deleted state
+ * once it has started. After a crash, a stored deletion resumes in DELETING; any other is repeated
+ * by its sender, or was never acknowledged.
+ *
+ * <p><b>Failed writes.</b> A repair, creation or deletion is repeated until it succeeds. The caller
+ * of any other change learns that its outcome is unknown, and the topic adopts what the store has.
+ */
+final class TopicLifecycle {
+  enum Phase {
+    LOADING,
+    ABSENT,
+    CREATING,
+    OPEN,
+    QUERYING,
+    HOLDING,
+    DELETING,
+    PURGING,
+    STOPPED
+  }
+
+  /** What the rules need to know of their node. */
+  interface Node {
+    /** Whether the node still leads the topic's shard. */
+    boolean isLeader();
+
+    /** The time since the epoch. */
+    long millis();
+
+    long monotonicMillis();
+
+    /** Why it is pointless to wait for one of these partitions; empty if it is not. */
+    Optional<String> unavailableReason(int... partitions);
+
+    /** Why the disk has no room for a new topic; empty if it has. */
+    Optional<String> diskRefusal();
+
+    /**
+     * Reserves memory for what a topic lacks of these partitions and channels.
+     *
+     * @return why there is none; empty if it is reserved
+     */
+    Optional<String> reserve(TopicState topic, TopicSpec spec, Set<ChannelName> channels);
+  }
+
+  // ---- inputs, besides the commands of TopicProtocol
+
+  /** The first input; {@code repaired} equals {@code stored} unless the store has lost changes. */
+  record Loaded(TopicState stored, TopicState repaired) implements Command {}
+
+  /** The result of {@link QueryServers}. */
+  record Listed(Attach creator, Listing listing) implements Command {}
+
+  /** The result of {@link Store}; empty if it has failed, with an unknown outcome. */
+  record Stored(Optional<TopicState> state) implements Command {}
+
+  /** All commands that precede a {@link Hold} have arrived. */
+  record Held(long round) implements Command {}
+
+  record Purged() implements Command {}
+
+  enum Timer implements Command {
+    RESEND,
+    IDLE
+  }
+
+  sealed interface Effect {}
+
+  record Send<M>(ActorRef<M> to, M message) implements Effect {}
+
+  record ToPartition(int index, long incarnation, PartitionProtocol.Command command)
+      implements Effect {}
+
+  /** Passes a command on to the topic's next actor, on any node. */
+  record Forward(Command command) implements Effect {}
+
+  /** Stores events atomically. Without events, it reads what a failed write has left. */
+  record Store(List<TopicEvent> events) implements Effect {}
+
+  /** Asks other servers for the channels and settings that the new topic inherits. */
+  record QueryServers(Attach creator) implements Effect {}
+
+  /** Tells the node of new partitions or settings, or that the topic does not exist. */
+  record Announce(TopicState state) implements Effect {}
+
+  record Hold(Held confirmation) implements Effect {}
+
+  record Resume() implements Effect {}
+
+  record Purge() implements Effect {}
+
+  /** Starts a timer, or restarts it. */
+  record Schedule(Timer timer, Duration delay) implements Effect {}
+
+  /** Logs a warning; {@code cause} may be null. */
+  record Warn(String message, Throwable cause) implements Effect {}
+
+  /** Maximum number of commands that wait for a write; the rest are rejected. */
+  private static final int CHANGES_MAX = 10_000;
+
+  private static final Backoff RESEND = new Backoff(Duration.ofSeconds(3), Duration.ofSeconds(30));
+
+  /** The first pause between attempts to passivate a topic that no client has used. */
+  private static final Duration IDLE_RETRY_DELAY = Duration.ofMillis(200);
+
+  private record Write(List<TopicEvent> events, Optional<Ask> caller) {}
+
+  private final TopicName name;
+  private final ActorRef<Command> self;
+  private final Duration idleTimeout;
+  private final Node node;
+  private final Convergence convergence = new Convergence();
+  private final Set<Command> changes = new LinkedHashSet<>(); // without their retries
+  private List<Effect> effects = new ArrayList<>();
+
+  private Phase phase = Phase.LOADING;
+  private TopicState state = TopicState.NONE; // as stored
+  private Write write; // null unless one is in progress
+  private long announcedRevision; // the last one that concerned gateways
+  private int resends; // 0 while the timer is off
+  private boolean isLeaving;
+
+  private long round; // identifies the latest query or hold
+  private CheckIdle check; // null unless QUERYING or HOLDING
+  private int missingReplies;
+  private int idleRetries;
+  private OptionalLong usedMillis = OptionalLong.empty();
+
+  TopicLifecycle(TopicName name, ActorRef<Command> self, Duration idleTimeout, Node node) {
+    this.name = name;
+    this.self = self;
+    this.idleTimeout = idleTimeout;
+    this.node = node;
+  }
+
+  Phase phase() {
+    return phase;
+  }
+
+  /** Applies an input, and returns its effects in order. */
+  List<Effect> on(Command input) {
+    dispatch(input);
+    while (write == null && !isLeaving && !changes.isEmpty()) {
+      Command next = changes.iterator().next();
+      changes.remove(next);
+      dispatch(next);
+    }
+    if (write == null && phase != Phase.PURGING) { // a late purge could hit a re-created topic
+      if (isLeaving) {
+        phase = Phase.STOPPED;
+      } else if (input instanceof Converged || input instanceof Stored) {
+        applyReports();
+      }
+    }
+    return takeEffects();
+  }
+
+  /** The last effects of an actor that has stopped, in any phase. */
+  List<Effect> stopped() {
+    if (write != null) {
+      write.caller().filter(ask -> !ask.request().isRetryable()).ifPresent(this::refuseUnconfirmed);
+    }
+    changes.forEach(command -> effects.add(new Forward(command)));
+    endCheck();
+    return takeEffects();
+  }
+
+  private List<Effect> takeEffects() {
+    List<Effect> taken = effects;
+    effects = new ArrayList<>();
+    return taken;
+  }
+
+  private void dispatch(Command input) {
+    if (input instanceof Loaded loaded) {
+      onLoaded(loaded);
+    } else if (input instanceof Stored stored) {
+      onStored(stored);
+    } else if (input instanceof Attach attach) {
+      onAttach(attach);
+    } else if (input instanceof Listed listed) {
+      onListed(listed);
+    } else if (input instanceof Ask ask) {
+      onAsk(ask);
+    } else if (input instanceof Delete delete) {
+      onDelete(delete);
+    } else if (input instanceof Purged) {
+      onPurged();
+    } else if (input instanceof Describe describe) {
+      onDescribe(describe);
+    } else if (input instanceof Converged report) {
+      onConverged(report);
+    } else if (input instanceof GatewayConverged report) {
+      convergence.add(report);
+    } else if (input == Timer.RESEND) {
+      sendState(resends);
+    } else if (input == Wake.INSTANCE) {
+      onWake();
+    } else if (input == Timer.IDLE) {
+      reopen(); // replaces a query whose replies were lost
+      onCheckIdle(new CheckIdle(idleTimeout.toMillis(), null));
+    } else if (input instanceof CheckIdle wanted) {
+      onCheckIdle(wanted);
+    } else if (input instanceof PartitionIdle reply) {
+      onPartitionIdle(reply);
+    } else if (input instanceof Held held) {
+      onHeld(held);
+    } else if (input == Leave.INSTANCE) {
+      isLeaving = true;
+    } else {
+      throw new AssertionError("unhandled " + input);
+    }
+  }
+
+  // ---- the stored state
+
+  private void onLoaded(Loaded loaded) {
+    if (loaded.repaired().equals(loaded.stored())) {
+      adopt(loaded.stored());
+    } else {
+      store(List.of(new TopicEvent.TopicRecovered(loaded.repaired())), Optional.empty());
+    }
+  }
+
+  private void store(List<TopicEvent> events, Optional<Ask> caller) {
+    reopen();
+    write = new Write(events, caller);
+    effects.add(new Store(events));
+  }
+
+  private void onStored(Stored result) {
+    Write done = write;
+    write = null;
+    if (result.state().isPresent()) {
+      adopt(result.state().get());
+      done.caller().ifPresent(ask -> askPartitions(ask, true, true));
+      return;
+    }
+    done.caller().ifPresent(this::refuseUnconfirmed);
+    if (phase == Phase.CREATING) {
+      tellGateways(new Refused("the topic could not be stored"));
+    }
+    if (!isLeaving) {
+      store(phase == Phase.OPEN ? List.of() : done.events(), Optional.empty());
+    }
+  }
+
+  /** Enters the phase that a stored state calls for. */
+  private void adopt(TopicState stored) {
+    TopicState before = state;
+    state = stored;
+    if (phase == Phase.LOADING) {
+      effects.add(new Resume());
+      effects.add(new Schedule(Timer.IDLE, idleTimeout));
+    }
+    if (state.phase() == TopicState.Phase.NONE) {
+      hold(Phase.ABSENT);
+      return;
+    }
+    phase = state.isLive() ? Phase.OPEN : Phase.DELETING;
+    if (state.isLive() && !forGateways(before).equals(forGateways(state))) {
+      announcedRevision = state.revision();
+      effects.add(new Announce(state));
+    }
+    sendState(0);
+  }
+
+  private static List<Object> forGateways(TopicState topic) {
+    return List.of(topic.spec(), OrderingRules.ordersByKey(topic), topic.config().topic());
+  }
+
+  private void hold(Phase next) {
+    phase = next;
+    effects.add(new Hold(new Held(++round)));
+  }
+
+  private void onHeld(Held held) {
+    if (held.round() != round) {
+      return;
+    }
+    if (phase == Phase.ABSENT) {
+      onPurged();
+    } else if (phase == Phase.PURGING) {
+      effects.add(new Purge());
+    } else if (phase == Phase.HOLDING && mayPassivate()) {
+      askToPassivate(false); // one that has been used since declines, and keeps running alone
+      phase = Phase.STOPPED;
+    } else {
+      reopen();
+    }
+  }
+
+  // ---- creation
+
+  /** A deposed topic does not reply, because it may miss a re-creation. Gateways retry. */
+  private void onAttach(Attach attach) {
+    if (!node.isLeader()) {
+      return;
+    }
+    used();
+    if (!attach.create() && !state.isLive() && phase != Phase.CREATING) {
+      effects.add(new Send<>(attach.user(), Gone.INSTANCE));
+      return;
+    }
+    convergence.attach(attach.user());
+    if (state.isLive()) {
+      effects.add(new Send<>(attach.user(), attached()));
+    } else if (phase == Phase.ABSENT) {
+      phase = Phase.CREATING;
+      effects.add(new Resume());
+      effects.add(new QueryServers(attach));
+    } else if (phase == Phase.DELETING) { // it re-creates the topic once that is gone
+      node.unavailableReason(indexes())
+          .ifPresent(reason -> effects.add(new Send<>(attach.user(), new Refused(reason))));
+    }
+  }
+
+  private Attached attached() {
+    return new Attached(
+        state.incarnation(),
+        state.revision(),
+        state.spec(),
+        OrderingRules.ordersByKey(state),
+        state.config().topic(),
+        self);
+  }
+
+  private void onListed(Listed listed) {
+    Attach creator = listed.creator();
+    List<TopicEvent> events =
+        NewTopic.events(name, creator.spec(), listed.listing(), node.millis());
+    Optional<String> refusal =
+        node.diskRefusal().filter(any -> creator.needsSpace()).or(() -> reserve(events, Set.of()));
+    if (refusal.isPresent()) {
+      tellGateways(new NotCreated(refusal.get()));
+      hold(Phase.ABSENT);
+    } else {
+      store(events, Optional.empty());
+    }
+  }
+
+  private Optional<String> reserve(List<TopicEvent> events, Set<ChannelName> opened) {
+    Set<ChannelName> channels = new HashSet<>(opened);
+    channels.removeIf(channel -> !channel.isEphemeral());
+    for (TopicEvent event : events) {
+      if (event instanceof TopicEvent.ChannelCreated created) {
+        channels.add(created.channel());
+      }
+    }
+    return node.reserve(state, specAfter(events), channels);
+  }
+
+  private TopicSpec specAfter(List<TopicEvent> events) {
+    TopicSpec spec = state.spec();
+    for (TopicEvent event : events) {
+      spec = spec.apply(event);
+    }
+    return spec;
+  }
+
+  // ---- requests
+
+  /** Changes are stored one at a time, and each is checked against the result of the one before. */
+  private void onAsk(Ask ask) {
+    if (ask.request().isUse()) {
+      used();
+    }
+    reopen();
+    try {
+      if (!state.isLive()) {
+        refuse(ask, BrokerException.noTopic());
+      } else if (write == null || (phase == Phase.OPEN && storesNothing(ask.request()))) {
+        execute(ask);
+      } else if (changes.size() < CHANGES_MAX) {
+        changes.add(ask);
+      } else {
+        refuse(
+            ask, BrokerException.notStored("topic " + name + " has too many changes in progress"));
+      }
+    } catch (BrokerException refusal) {
+      refuse(ask, refusal);
+    } catch (RuntimeException bug) { // in the request's code, before anything has changed
+      effects.add(new Warn("failed to handle a request", bug));
+      refuse(ask, BrokerException.notStored("internal error; see the log of the topic's node"));
+    }
+  }
+
+  /** Such a request does not wait, so consumers can subscribe while writes fail. */
+  private boolean storesNothing(TopicRequest request) {
+    try {
+      return request.events(state).isEmpty();
+    } catch (BrokerException refusal) {
+      return false; // the write may remove the reason
+    }
+  }
+
+  private void execute(Ask ask) {
+    List<TopicEvent> events = ask.request().events(state);
+    TopicSpec spec = specAfter(events);
+    if (name.isEphemeral() && spec.indexes().length > 1) {
+      throw new BrokerException(
+          BrokerException.Reason.INVALID,
+          "an ephemeral topic has one partition, so it can neither expand nor use when-limited=overflow");
+    }
+    Set<ChannelName> opened =
+        ask.request().inPartitions() instanceof OpenChannels open ? open.channels() : Set.of();
+    // A partition that is merely cut off from this node would accept messages without the channel.
+    boolean addsChannel =
+        opened.stream().anyMatch(each -> !events.isEmpty() || state.origin(each).isPending());
+    Optional<String> refusal =
+        node.unavailableReason(
+                addsChannel ? spec.indexes() : ask.request().requiredPartitions(spec))
+            .or(() -> reserve(events, opened));
+    if (refusal.isPresent()) {
+      refuse(ask, BrokerException.notStored(refusal.get()));
+    } else if (events.isEmpty()) {
+      askPartitions(ask, addsChannel, false);
+    } else {
+      store(events, Optional.of(ask));
+    }
+  }
+
+  private void askPartitions(Ask ask, boolean needsAll, boolean isStored) {
+    PartitionRequest request = ask.request().inPartitions();
+    int[] required = ask.request().requiredPartitions(state.spec());
+    List<Integer> partitions = new ArrayList<>();
+    for (int index : request.partitionsIn(state.spec())) {
+      if (!state.spec().has(index)) {
+        refuse(ask, BrokerException.noPartition(index, state.partitions()));
+        return;
+      } else if (needsAll
+          || node.unavailableReason(index).isEmpty()
+          || IntStream.of(required).anyMatch(each -> each == index)) {
+        partitions.add(index);
+      }
+    }
+    effects.add(new Send<>(ask.replyTo(), new PartitionReply.Expected(partitions, isStored)));
+    for (int index : partitions) {
+      if (!isStored && convergence.tryRemind(index, state)) { // a change has just sent it
+        tellPartition(index, new PartitionProtocol.Converge(state));
+      }
+      tellPartition(index, new PartitionProtocol.Ask(request, state.revision(), ask.replyTo()));
+    }
+  }
+
+  private void refuseUnconfirmed(Ask ask) {
+    refuse(ask, BrokerException.unknown("the store has not confirmed the change"));
+  }
+
+  private void refuse(Ask ask, BrokerException reason) {
+    effects.add(
+        new Send<>(ask.replyTo(), new PartitionReply.Refused(PartitionReply.TOPIC, reason)));
+  }
+
+  // ---- deletion
+
+  private void onDelete(Delete delete) {
+    reopen();
+    if (phase != Phase.OPEN || delete.incarnation() != state.incarnation()) {
+      return;
+    }
+    if (write == null) {
+      phase = Phase.DELETING;
+      store(List.of(TopicEvent.TopicDeleted.INSTANCE), Optional.empty());
+    } else {
+      changes.add(delete);
+    }
+  }
+
+  private void onPurged() {
+    phase = Phase.STOPPED;
+    effects.add(new Announce(TopicState.NONE));
+    tellGateways(Gone.INSTANCE);
+  }
+
+  // ---- convergence
+
+  private void sendState(int retries) {
+    int before = effects.size();
+    lagging().forEach(index -> tellPartition(index, new PartitionProtocol.Converge(state)));
+    if (state.isLive()) {
+      convergence
+          .gatewaysBelow(announcedRevision)
+          .forEach(gateway -> effects.add(new Send<>(gateway, attached())));
+    }
+    resends = 0;
+    if (effects.size() > before) {
+      resendLater(retries);
+    }
+  }
+
+  private void resendLater(int retries) {
+    resends = retries + 1;
+    effects.add(new Schedule(Timer.RESEND, RESEND.exactDelay(retries)));
+  }
+
+  /** The state also starts a partition that has moved. */
+  private void onWake() {
+    reopen();
+    if (phase == Phase.OPEN) {
+      convergence.forgetPartitions();
+      sendState(0);
+    }
+  }
+
+  /** A starting partition repeats this until it has a reply. */
+  private void onDescribe(Describe describe) {
+    int index = describe.partition();
+    boolean exists =
+        state.spec().has(index)
+            && phase != Phase.PURGING
+            && (state.isLive() || convergence.lags(index, state));
+    if (node.isLeader()) {
+      effects.add(
+          new Send<>(describe.replyTo(), exists ? new Described(state) : NotDescribed.INSTANCE));
+    }
+  }
+
+  private void onConverged(Converged report) {
+    convergence.add(report);
+    if (resends == 0 && convergence.lags(report.partition(), state)) {
+      resendLater(0);
+    }
+  }
+
+  /** Acts on what all partitions agree on. */
+  private void applyReports() {
+    if (phase == Phase.DELETING && lagging().findAny().isEmpty()) {
+      hold(Phase.PURGING);
+      return;
+    }
+    List<TopicEvent> events = new ArrayList<>();
+    long reported = convergence.reportedByAll(state);
+    if (state.origins().values().stream().anyMatch(each -> each.isConfirmedBy(reported))) {
+      events.add(new TopicEvent.ChannelsConfirmed(reported));
+    }
+    for (ChannelName channel : convergence.absentFromAll(state)) {
+      // A new ephemeral channel must not inherit the pause of one that has lost its consumers.
+      events.add(channel.isEphemeral() ? PauseChannel.event(channel, false) : expiryStep(channel));
+    }
+    if (!events.isEmpty()) {
+      store(events, Optional.empty());
+    }
+  }
+
+  private TopicEvent expiryStep(ChannelName channel) {
+    Instant since = state.settings(channel).unusedSince();
+    if (since.equals(Instant.EPOCH)) {
+      Instant now = Instant.ofEpochMilli(node.millis());
+      return new TopicEvent.ChannelConfigured(
+          channel, SettingValues.of(ChannelSettings.unusedSince(now)));
+    }
+    String why = "because of its expire-unused setting; it has had no consumer since " + since;
+    effects.add(new Warn("deleting channel " + channel + " " + why, null));
+    return new TopicEvent.ChannelDeleted(channel);
+  }
+
+  private int[] indexes() {
+    return state.spec().indexes();
+  }
+
+  private IntStream lagging() {
+    return IntStream.of(indexes()).filter(index -> convergence.lags(index, state));
+  }
+
+  private void tellPartition(int index, PartitionProtocol.Command command) {
+    effects.add(new ToPartition(index, state.incarnation(), command));
+  }
+
+  private void tellGateways(Notice notice) {
+    convergence.gatewaysBelow(Long.MAX_VALUE).forEach(to -> effects.add(new Send<>(to, notice)));
+  }
+
+  // ---- passivation
+
+  private void used() {
+    usedMillis = OptionalLong.of(node.monotonicMillis());
+    reopen();
+  }
+
+  /** The timer's checks have no {@code replyTo}. */
+  private void onCheckIdle(CheckIdle wanted) {
+    if (check != null) {
+      effects.add(new Send<>(wanted.replyTo(), Done.getInstance()));
+      return;
+    }
+    check = wanted;
+    if (phase == Phase.OPEN && mayPassivate()) {
+      phase = Phase.QUERYING;
+      missingReplies = indexes().length;
+      effects.add(new Schedule(Timer.IDLE, idleTimeout));
+      askToPassivate(true);
+    } else {
+      checkLater();
+    }
+  }
+
+  private boolean mayPassivate() {
+    return usedMillis.stream().allMatch(at -> node.monotonicMillis() - at >= check.unusedMillis())
+        && !name.isEphemeral()
+        && node.isLeader()
+        && write == null
+        && !state.settings().discovering()
+        && lagging().findAny().isEmpty();
+  }
+
+  private void askToPassivate(boolean isQuery) {
+    var command =
+        new PartitionProtocol.Passivate(
+            ++round, state.revision(), check.unusedMillis(), isQuery, self);
+    IntStream.of(indexes()).forEach(index -> tellPartition(index, command));
+  }
+
+  private void onPartitionIdle(PartitionIdle reply) {
+    if (phase == Phase.QUERYING && reply.round() == round) {
+      if (!reply.isIdle()) {
+        reopen();
+      } else if (--missingReplies == 0) {
+        hold(Phase.HOLDING);
+      }
+    }
+  }
+
+  /** Abandons a passivation, if one is in progress. */
+  private void reopen() {
+    if (phase == Phase.HOLDING) {
+      effects.add(new Resume());
+    }
+    if (phase == Phase.QUERYING || phase == Phase.HOLDING) {
+      phase = Phase.OPEN;
+      checkLater();
+    }
+  }
+
+  /** A topic that was started without a client tries again soon, because its work is brief. */
+  private void checkLater() {
+    endCheck();
+    var backoff = new Backoff(IDLE_RETRY_DELAY, idleTimeout.dividedBy(2));
+    Duration delay = usedMillis.isEmpty() ? backoff.exactDelay(idleRetries++) : backoff.max();
+    effects.add(new Schedule(Timer.IDLE, delay));
+  }
+
+  private void endCheck() {
+    if (check != null && check.replyTo() != null) {
+      effects.add(new Send<>(check.replyTo(), Done.getInstance()));
+    }
+    check = null;
+  }
+}
