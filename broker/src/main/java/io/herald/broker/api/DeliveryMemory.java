@@ -38,7 +38,7 @@ public final class DeliveryMemory {
 
   /** Whether memory is low, so that consumers receive only small batches. */
   public boolean isLow() {
-    return budget.effectiveBytes() > smallBytes;
+    return budget.effectiveBytes(0) > smallBytes;
   }
 
   /** Whether messages have recently had to wait for memory. */
@@ -51,7 +51,7 @@ public final class DeliveryMemory {
     if (!isLow()) {
       return Integer.MAX_VALUE;
     }
-    if (messageBytes > HeapBudget.BLOCK_BYTES || budget.isExceeded()) {
+    if (messageBytes > HeapBudget.BLOCK_BYTES || !budget.fits(0)) {
       refusedNanos = NodeClock.monotonicNanos();
       budget.reportShortage();
       return 0;

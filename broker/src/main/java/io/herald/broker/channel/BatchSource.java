@@ -258,7 +258,7 @@ final class BatchSource {
    */
   private void countHeld() {
     countedBytes = budget.recountChannel(countedBytes, heldBytes);
-    if (countedBytes > 0 && budget.isExceeded()) {
+    if (countedBytes > 0 && !budget.fits(0)) {
       clear();
       // If no ready consumer accepts them, rereading would not help.
       if (ledger.wantsUnread() && !context.work().isOver()) {

@@ -84,7 +84,7 @@ final class ChannelMemory {
    * Applies the limits for the current budget usage; called before the channel reads more messages.
    */
   void limit() {
-    long used = budget.effectiveBytes();
+    long used = budget.effectiveBytes(0);
     ledger.order().limitMemory(used < readAheadBytes);
     MemoryPressure now = MemoryPressure.of(used, budget.bytesMax());
     if (now != pressure) {
@@ -106,7 +106,7 @@ final class ChannelMemory {
       warn(HELD_LOG, "delivering new messages only as earlier ones are finished");
     }
     boolean wasAtOrderLimit = isAtOrderLimit;
-    isAtOrderLimit = ledger.order().isLimitReached() && budget.effectiveBytes() >= readAheadBytes;
+    isAtOrderLimit = ledger.order().isLimitReached() && budget.effectiveBytes(0) >= readAheadBytes;
     if (isAtOrderLimit && !wasAtOrderLimit) {
       warn(ORDER_LOG, "no more messages can wait for their keys");
     }

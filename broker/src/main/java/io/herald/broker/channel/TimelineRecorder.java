@@ -136,7 +136,7 @@ final class TimelineRecorder implements MessageObserver {
    * important.
    */
   private int entriesMax() {
-    return switch (MemoryPressure.of(budget.effectiveBytes(), budget.bytesMax())) {
+    return switch (MemoryPressure.of(budget.effectiveBytes(0), budget.bytesMax())) {
       case NONE -> ENTRIES_MAX;
       case MODERATE, HIGH -> ENTRIES_SHORT;
       case EXCEEDED, CRITICAL -> 0;

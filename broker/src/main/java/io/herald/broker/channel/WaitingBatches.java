@@ -121,7 +121,7 @@ final class WaitingBatches {
     while (bytes > 0 && byOffset.firstEntry().getValue().batch.endOffset() <= ackFloor) {
       remove(byOffset.firstEntry().getValue());
     }
-    while (bytes > 0 && (leastRecent().usedMillis < now - IDLE_MILLIS_MAX || budget.isExceeded())) {
+    while (bytes > 0 && (leastRecent().usedMillis < now - IDLE_MILLIS_MAX || !budget.fits(0))) {
       remove(leastRecent());
     }
   }

@@ -60,7 +60,7 @@ final class ConnectionMemory {
   synchronized void assign(TopicName topic, ErrorCode code, String command)
       throws ProtocolException {
     chargeTo(budget.of(topic));
-    if (budget.isExceeded()) {
+    if (!budget.fits(0)) {
       budget.reportShortage();
       throw new ProtocolException(code, command + " failed: " + SHORTAGE);
     }

@@ -56,7 +56,7 @@ final class DedupMemory {
    */
   boolean update(long storedKeys) {
     recount(storedKeys);
-    long excess = budget.excessBytes();
+    long excess = budget.excessBytes(0);
     if (excess <= 0) {
       return false;
     }

@@ -39,7 +39,7 @@ final class TailCache {
       dropOldest();
     }
     // Excludes this cache's own batch, which may be larger than the whole budget.
-    boolean isTooMuch = budget.effectiveBytes() - bytes > budget.bytesMax();
+    boolean isTooMuch = budget.effectiveBytes(0) - bytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();
     }
@@ -48,7 +48,7 @@ final class TailCache {
   /** Caches never shrink while idle, so they overdraw the budget only for what is guaranteed. */
   private boolean isBudgetLow() {
     long all = budget.bytes();
-    long used = isOnlyCopy && all <= budget.bytesMax() ? budget.effectiveBytes() : all;
+    long used = isOnlyCopy && all <= budget.bytesMax() ? budget.effectiveBytes(0) : all;
     return used > budget.bytesMax() / 4 * 3 && !budget.isGuaranteed(0);
   }
 

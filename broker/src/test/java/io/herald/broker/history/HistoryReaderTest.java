@@ -101,7 +101,7 @@ class HistoryReaderTest {
             .mapToObj(from -> rest(reader.read(SEGMENT, from), new ArrayList<>()))
             .toList();
     for (int from = 0; from < all.size(); from++) {
-      assertThat(budget.isExceeded()).isFalse();
+      assertThat(budget.fits(0)).isTrue();
       assertThat(result(all.get(from))).isEqualTo(LongStream.range(from, EVENTS).boxed().toList());
     }
   }

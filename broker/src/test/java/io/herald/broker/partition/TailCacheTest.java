@@ -73,9 +73,9 @@ class TailCacheTest {
     cache.clear();
     assertThat(cache.find(2, 0)).isEmpty();
     budget.add(1000 * KB);
-    assertThat(budget.isExceeded()).as("everything was given back").isFalse();
+    assertThat(budget.fits(0)).as("everything was given back").isTrue();
     budget.add(1);
-    assertThat(budget.isExceeded()).isTrue();
+    assertThat(budget.fits(0)).isFalse();
   }
 
   /** Each keeps its newest batch, and thousands of large ones would fill the heap. */

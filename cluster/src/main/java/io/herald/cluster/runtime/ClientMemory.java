@@ -164,7 +164,7 @@ public final class ClientMemory {
 
   /** Whether memory is so low that output to clients that are not reading is minimized. */
   public boolean isLow() {
-    return budget.effectiveBytes() > shortBytes;
+    return budget.effectiveBytes(0) > shortBytes;
   }
 
   /**
@@ -172,7 +172,7 @@ public final class ClientMemory {
    * it must be disconnected.
    */
   public boolean isOverdrawn() {
-    return budget.effectiveBytes() > bytesMax() + bytesMax() / 8;
+    return budget.effectiveBytes(0) > bytesMax() + bytesMax() / 8;
   }
 
   /**

@@ -220,50 +220,42 @@ public final class HeapBudget {
     return pool().byOwner.getOrDefault(owner, 0L);
   }
 
-  /** The usage that counts for this owner; compare thresholds with it, not with {@link #bytes}. */
-  public long effectiveBytes() {
-    return effectiveBytes(0);
-  }
-
-  /** The usage that would count for this owner if it took {@code more} bytes. */
+  /**
+   * The usage that counts for this owner if it takes {@code more} bytes. Compare thresholds other
+   * than the limit with this, not with {@link #bytes}.
+   */
   public long effectiveBytes(long more) {
     long all = bytes() + more;
-    return all > pool().minimum && isProtected(more) ? pool().withinMinimums.get() + more : all;
-  }
-
-  private boolean isProtected(long more) {
-    return ownBytes() + more <= pool().minimum && areMinimumsAvailable(more);
-  }
-
-  private boolean areMinimumsAvailable(long more) {
-    return areMinimumsGuaranteed(more) || bytes() + more - pool().minimum <= limitBytes();
-  }
-
-  private boolean areMinimumsGuaranteed(long more) {
-    return pool().withinMinimums.get() + more <= GUARANTEED_MINIMUMS * pool().minimum;
+    boolean isProtected =
+        all > pool().minimum && ownBytes() + more <= pool().minimum && areMinimumsAvailable(more);
+    return isProtected ? pool().withinMinimums.get() + more : all;
   }
 
   /** Whether this owner may take {@code more} bytes no matter how full the budget is. */
   public boolean isGuaranteed(long more) {
-    return areMinimumsGuaranteed(more) && ownBytes() + more <= pool().minimum;
+    return pool().withinMinimums.get() + more <= GUARANTEED_MINIMUMS * pool().minimum
+        && ownBytes() + more <= pool().minimum;
   }
 
-  /** Whether this owner may take {@code more} bytes. */
+  /** Whether this owner may take {@code more} bytes; with 0, whether it may keep what it has. */
   public boolean fits(long more) {
-    return bytes() + more <= limitBytes()
-        || (ownBytes() + more <= pool().minimum && fitsInMinimums(more));
+    return excessBytes(more) == 0;
   }
 
-  private boolean fitsInMinimums(long more) {
-    return areMinimumsAvailable(more)
-        && pool().withinMinimums.get() + more <= Math.max(pool().bytesMax, limitBytes());
+  /** The bytes that this owner must release before {@code more} bytes fit. */
+  public long excessBytes(long more) {
+    long excess = bytes() + more - limitBytes();
+    if (excess > 0
+        && areMinimumsAvailable(more)
+        && pool().withinMinimums.get() + more <= Math.max(bytesMax(), limitBytes())) {
+      excess = Math.min(excess, ownBytes() + more - pool().minimum);
+    }
+    return Math.max(0, excess);
   }
 
-  /** The bytes that this owner must release to end {@link #isExceeded}; 0 if there are none. */
-  public long excessBytes() {
-    long excess = bytes() - limitBytes();
-    boolean keepsMinimum = excess > 0 && fitsInMinimums(0);
-    return Math.max(0, keepsMinimum ? Math.min(excess, ownBytes() - pool().minimum) : excess);
+  private boolean areMinimumsAvailable(long more) {
+    return pool().withinMinimums.get() + more <= GUARANTEED_MINIMUMS * pool().minimum
+        || bytes() + more - pool().minimum <= limitBytes();
   }
 
   /** The budget's own share. */
@@ -283,11 +275,6 @@ public final class HeapBudget {
 
   private long freeBytes() {
     return Math.max(0, pool().bytesMax - bytes());
-  }
-
-  /** Whether the usage that counts for this owner exceeds the limit. */
-  public boolean isExceeded() {
-    return !fits(0);
   }
 
   /** The view of the owner that uses the most memory. */

@@ -38,10 +38,10 @@ class HeapBudgetTest {
     budget.of("noisy").add(20 << 20);
     assertThat(budget.of("noisy").tryTake(1)).isFalse();
     assertThat(quiet.tryTake(1 << 20)).isTrue();
-    assertThat(quiet.effectiveBytes()).isEqualTo(2 << 20);
+    assertThat(quiet.effectiveBytes(0)).isEqualTo(2 << 20);
     assertThat(quiet.tryTake(1)).isFalse();
     quiet.add(100);
-    assertThat(quiet.excessBytes()).isEqualTo(100);
+    assertThat(quiet.excessBytes(0)).isEqualTo(100);
     assertThat(budget.takeShortage().orElseThrow()).endsWith("user is noisy with 20.0 MiB");
   }
 
@@ -64,7 +64,7 @@ class HeapBudgetTest {
       }
       owners.forEach(owner -> owner.add(-owner.ownBytes()));
       owners.get(0).add(8000);
-      assertThat(budget.effectiveBytes()).isEqualTo(1000);
+      assertThat(budget.effectiveBytes(0)).isEqualTo(1000);
     }
   }
 
@@ -99,10 +99,10 @@ class HeapBudgetTest {
     assertThat(budget.tryTake(151)).isFalse();
     assertThat(budget.tryTake(150)).isTrue();
     assertThat(budget.borrowedBytes()).isEqualTo(50);
-    assertThat(budget.isExceeded()).isFalse();
+    assertThat(budget.fits(0)).isTrue();
 
     free.set(0);
-    assertThat(budget.isExceeded()).isTrue();
+    assertThat(budget.fits(0)).isFalse();
     budget.add(-150);
     assertThat(budget.tryTake(100)).as("its own share is always there").isTrue();
   }

@@ -131,7 +131,7 @@ public final class HttpConnection {
     if (bytes != headBytes) {
       headBytes = bytes;
       count();
-      if (countedHeadBytes > 0 && (memory.isOverdrawn() || memory.heads().isExceeded())) {
+      if (countedHeadBytes > 0 && (memory.isOverdrawn() || !memory.heads().fits(0))) {
         evict(Reason.MEMORY);
       }
     }
