@@ -22,7 +22,7 @@ record LeaderTransfers(
   void resignIfUnfit(LocalReplica replica) {
     ReplicaGroup group = replica.group();
     Fitness fitness = group.fitness();
-    boolean isStarting = fitness == Fitness.SLOW && !group.hasBadDisk();
+    boolean isStarting = fitness == Fitness.SLOW && !group.health().hasBadDisk();
     if (fitness != Fitness.FIT
         && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
       String reason = group.handicap();

@@ -246,7 +246,7 @@ final class RaftLeadership implements Leadership {
    */
   private void findLeader(Shard shard, Map<Endpoint, NodeStatus> all) {
     ReplicaGroup group = shard.replica.group();
-    boolean knows = shard.local.isPresent() && !group.hasBadDisk();
+    boolean knows = shard.local.isPresent() && !group.health().hasBadDisk();
     Stream<KnownLeader> reported =
         knows
             ? Stream.empty()
@@ -416,7 +416,7 @@ final class RaftLeadership implements Leadership {
    * next leader knows the outcome.
    */
   private boolean abandonSplit(ReplicaGroup group, List<RaftMember> targets) {
-    return group.isDiskFailing()
+    return group.health().isDiskFailing()
         && group
             .successor(targets, Fitness.FIT)
             .map(target -> transferTo(group, target).get().exceptionally(failure -> false).join())
@@ -498,7 +498,7 @@ final class RaftLeadership implements Leadership {
     if (group.fitness() == Fitness.FIT) {
       prepareTransfer(group.number());
     }
-    long flushMillis = group.isDiskFailing() ? FLUSH_MILLIS_FAILING : FLUSH_MILLIS;
+    long flushMillis = group.health().isDiskFailing() ? FLUSH_MILLIS_FAILING : FLUSH_MILLIS;
     var deadline =
         new CompletableFuture<Done>()
             .completeOnTimeout(Done.getInstance(), flushMillis, TimeUnit.MILLISECONDS);

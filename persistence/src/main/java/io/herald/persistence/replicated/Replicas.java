@@ -39,6 +39,7 @@ import io.herald.persistence.replicated.raft.RemoteBackupPart;
 import io.herald.persistence.replicated.raft.RemoteReplica;
 import io.herald.persistence.replicated.raft.ReplicaComparison;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
+import io.herald.persistence.replicated.raft.ReplicaGroup.Health;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.raft.SlowDiskDetector;
 import io.herald.persistence.replicated.raft.StoredIdentity;
@@ -66,6 +67,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -78,6 +80,9 @@ import org.slf4j.LoggerFactory;
  * The replicas of the store across the cluster, as seen from this node. Topics and partitions are
  * sharded across Raft groups, each with its own leader. Only the leader changes a group's data
  * ({@link RaftLeadership}). {@link Placement} determines the members.
+ *
+ * <p>A periodic task with state is an inner class, whose instance only its executor can reach. It
+ * publishes immutable values for the other threads.
  */
 public final class Replicas implements Replication, RaftGroups, PeerArchives, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
@@ -102,6 +107,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** The number of times that slow calls are checked per {@code ReplicaSettings.failureAfter}. */
   private static final int TICKS_PER_FAILURE = 12;
 
+  /** The cluster that this node is waiting to join. */
+  private record Awaited(Optional<String> id, ClusterLayout layout) {}
+
+  private record OwnArchive(String proof, int id) {}
+
   private final ReplicaSettings settings;
   private final RaftConnections connections;
   private final LocalServer server;
@@ -122,23 +132,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
   private final ArchiveProofs archiveProofs = new ArchiveProofs();
-  private volatile String archiveProof = "";
-  private volatile int archiveId;
+  private volatile OwnArchive archive = new OwnArchive("", 0);
   private volatile boolean lacksArchive;
   private volatile boolean mayJoin;
-  private volatile Optional<String> awaitedId = Optional.empty(); // of the cluster to join
-  private volatile ClusterLayout awaited = ClusterLayout.NONE; // until this node has a cluster
+  private volatile Awaited awaited = new Awaited(Optional.empty(), ClusterLayout.NONE);
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
   private volatile String obstacle = "Waiting for the other nodes";
-  private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1)); // joining thread only
-  private final LogLimit archiveLog = new LogLimit(Duration.ofHours(1)); // monitoring thread only
-  private int joins; // joining thread only
-  private long measuredNanos = System.nanoTime(); // monitoring thread only
-  private long watchedNanos = System.nanoTime(); // watcher thread only
-  private int busyChecks; // watcher thread only: checks for which this node still counts as busy
-  private int endedChecks; // watcher thread only: checks since Ratis closed a group
-  private volatile Optional<String> stopReason =
-      Optional.empty(); // why this node stopped replicating
+  private final AtomicReference<String> stopReason = new AtomicReference<>();
   private EmbeddedStore store;
   private DiskSpace space;
   private StoredIdentity identity;
@@ -196,12 +196,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     started.complete(Done.getInstance());
     onIdentityChanged();
     var unusedReports = store.findMissing();
-    repeat(joining, 0, JOIN_MILLIS, this::joinGroups);
+    repeat(joining, 0, JOIN_MILLIS, new JoinTask()::run);
     repeat(controlling, 0, CONTROL_MILLIS, controller::round);
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
-    repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, this::watch);
-    repeat(monitoring, 0, PollSchedule.TICK.toMillis(), this::checkPeers);
+    repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, new WatchTask()::run);
+    repeat(monitoring, 0, PollSchedule.TICK.toMillis(), new PeerTask()::run);
     repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
   }
@@ -277,13 +277,14 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private NodeStatus.Activity activity() {
+    OwnArchive own = archive;
     return new NodeStatus.Activity(
         leadership.localLeaders(),
         contacts.count(),
         contacts.unstable(),
-        archiveProof,
-        stopReason.isPresent(),
-        archiveId);
+        own.proof(),
+        stopReason().isPresent(),
+        own.id());
   }
 
   /** Includes this node, which must know its cluster. Does not block. */
@@ -314,7 +315,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       if (startup.isAdmitted()) {
         replica.group().admit();
       }
-      if (stopReason.isPresent()) {
+      if (stopReason().isPresent()) {
         replica.withdraw();
       }
       groups.add(replica);
@@ -359,36 +360,116 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return machine;
   }
 
-  private void joinGroups() {
-    if (startup.isBalancing()) {
-      balanceAtStart();
-    }
-    if ((startup.isAdmitted() && ++joins % JOINS_PER_CHECK != 0) || startup.isRejected()) {
-      return;
-    }
-    try {
-      Optional<String> refusal = groups.isEmpty() ? enter() : Optional.empty();
-      if (!groups.isEmpty()) {
-        members.update();
-        split();
-        refusal = startup.isAdmitted() ? Optional.empty() : discover();
-      }
-      checkAdmitted(refusal);
-      identity.flush();
-    } catch (IOException | RuntimeException e) {
-      LOG.debug("Cannot join the Raft groups yet", e);
-      if (e instanceof IOException && !joining.isShutdown() && joinLog.allows(System.nanoTime())) {
-        LOG.warn("Cannot store this node's membership; retrying: {}", e.toString());
-      }
-    }
-  }
+  /** Takes this node through its {@link StartupProgress}, and then keeps it in its groups. */
+  private final class JoinTask {
+    private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1));
+    private int joins;
 
-  private void split() {
-    int next = identity.map().keys().nextToSplit();
-    if (identity.map().wantsSplit(next)
-        && groups.get(next).leads()
-        && !leadership.damper().isLoading()) {
-      connections.threads().execute(() -> leadership.trySplit(next));
+    void run() {
+      if (startup.isBalancing()) {
+        balanceAtStart();
+      }
+      if ((startup.isAdmitted() && ++joins % JOINS_PER_CHECK != 0) || startup.isRejected()) {
+        return;
+      }
+      try {
+        Optional<String> refusal = groups.isEmpty() ? enter() : Optional.empty();
+        if (!groups.isEmpty()) {
+          members.update();
+          split();
+          refusal = startup.isAdmitted() ? Optional.empty() : discover();
+        }
+        checkAdmitted(refusal);
+        identity.flush();
+      } catch (IOException | RuntimeException e) {
+        LOG.debug("Cannot join the Raft groups yet", e);
+        if (e instanceof IOException
+            && !joining.isShutdown()
+            && joinLog.allows(System.nanoTime())) {
+          LOG.warn("Cannot store this node's membership; retrying: {}", e.toString());
+        }
+      }
+    }
+
+    private void split() {
+      int next = identity.map().keys().nextToSplit();
+      if (identity.map().wantsSplit(next)
+          && groups.get(next).leads()
+          && !leadership.damper().isLoading()) {
+        connections.threads().execute(() -> leadership.trySplit(next));
+      }
+    }
+
+    /** Bootstraps or finds this node's cluster. Returns the reason if this node is rejected. */
+    private Optional<String> enter() throws IOException {
+      if (!mayJoin) {
+        return Optional.empty();
+      }
+      Map<Endpoint, NodeStatus> answers = askSeeds();
+      Admission.Entry entry =
+          Admission.enter(
+              ownStatus(diskStatus), !store.ids().isEmpty(), settings.members(), answers);
+      boolean isNew =
+          entry.cluster().isPresent()
+              && answers.values().stream().allMatch(other -> other.cluster().isEmpty());
+
+      boolean mayBootstrap = startup.mayBootstrap(isNew, settings.members(), System.nanoTime());
+      if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
+        Optional<String> id =
+            answers.values().stream()
+                .flatMap(other -> other.cluster().stream())
+                .map(Cluster::id)
+                .filter(any -> !entry.isRefused())
+                .findFirst();
+        awaited = new Awaited(id, Survey.layoutAmong(answers));
+        obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
+        return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
+      }
+      identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
+      var unused = statuses.fetch(answers.keySet());
+      statuses.announce();
+      return Optional.empty();
+    }
+
+    /** Finds out what this node is waiting for. Returns the reason if it is rejected. */
+    private Optional<String> discover() {
+      statuses.request(members.neighbors());
+      Map<Endpoint, NodeStatus> answers =
+          statuses.all(); // a node with a new disk is not a peer yet
+      NodeStatus own = ownStatus(diskStatus);
+      if (Admission.isGone(own, others(), answers)) {
+        return Optional.of(
+            "the cluster that this node was about to join no longer exists. Restart this node");
+      }
+      Map<Endpoint, NodeStatus> peers = statuses.trusted();
+      limitChanges(peers);
+      obstacle = members.obstacle(own, answers);
+      return peers.isEmpty() // if there are peers, ignore seeds from another cluster
+          ? Admission.otherCluster(settings.cluster(), identity.current().cluster(), answers)
+              .map(Admission.Entry::reason)
+          : identity.current().rejection();
+    }
+
+    /**
+     * Balances leadership at startup. When all nodes start together, any of them can win an
+     * election. Topics run on their group's leader, so balancing later would move them just as
+     * their first messages arrive.
+     */
+    private void balanceAtStart() {
+      boolean isBalanced = false;
+      try {
+        boolean isKnown = groups.stream().noneMatch(group -> group.members().isEmpty());
+        isBalanced = isKnown;
+        for (LocalReplica group : groups) {
+          if (isKnown && group.leads() && group.group().keys().hasMessages()) {
+            isBalanced &= transfers.balance(group, groups);
+          }
+        }
+      } catch (IOException | RuntimeException e) {
+        LOG.debug("Cannot balance Raft leadership yet", e);
+        isBalanced = false;
+      }
+      startup.onBalancing(isBalanced, System.nanoTime());
     }
   }
 
@@ -403,36 +484,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     refusal.ifPresent(startup::reject);
   }
 
-  /** Bootstraps or finds this node's cluster. Returns the reason if this node is rejected. */
-  private Optional<String> enter() throws IOException {
-    if (!mayJoin) {
-      return Optional.empty();
-    }
-    Map<Endpoint, NodeStatus> answers = askSeeds();
-    Admission.Entry entry =
-        Admission.enter(ownStatus(diskStatus), !store.ids().isEmpty(), settings.members(), answers);
-    boolean isNew =
-        entry.cluster().isPresent()
-            && answers.values().stream().allMatch(other -> other.cluster().isEmpty());
-
-    boolean mayBootstrap = startup.mayBootstrap(isNew, settings.members(), System.nanoTime());
-    if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
-      awaited = Survey.layoutAmong(answers);
-      awaitedId =
-          answers.values().stream()
-              .flatMap(other -> other.cluster().stream())
-              .map(Cluster::id)
-              .filter(any -> !entry.isRefused())
-              .findFirst();
-      obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
-      return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
-    }
-    identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
-    var unused = statuses.fetch(answers.keySet());
-    statuses.announce();
-    return Optional.empty();
-  }
-
   private Map<Endpoint, NodeStatus> askSeeds() {
     Map<Endpoint, NodeStatus> answers = exchange.pollTransitively(settings.members());
     answers.putAll(
@@ -444,24 +495,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** Lets a node without a cluster join one, once its settings have been checked. */
   public void allowJoining() {
     mayJoin = true;
-  }
-
-  /** Finds out what this node is waiting for. Returns the reason if it is rejected. */
-  private Optional<String> discover() {
-    statuses.request(members.neighbors());
-    Map<Endpoint, NodeStatus> answers = statuses.all(); // a node with a new disk is not a peer yet
-    NodeStatus own = ownStatus(diskStatus);
-    if (Admission.isGone(own, others(), answers)) {
-      return Optional.of(
-          "the cluster that this node was about to join no longer exists. Restart this node");
-    }
-    Map<Endpoint, NodeStatus> peers = statuses.trusted();
-    limitChanges(peers);
-    obstacle = members.obstacle(own, answers);
-    return peers.isEmpty() // if there are peers, ignore seeds from another cluster
-        ? Admission.otherCluster(settings.cluster(), identity.current().cluster(), answers)
-            .map(Admission.Entry::reason)
-        : identity.current().rejection();
   }
 
   private void logObstacle() {
@@ -492,13 +525,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     backups.endSilent();
     makeDurable();
     if (!groups.isEmpty()) {
-      var unused = compareDisks();
+      compareDisks();
       limitChanges(statuses.trusted());
     }
   }
 
-  private Map<Endpoint, NodeStatus> compareDisks() {
-    return disk.compareWith(settings.self(), space, () -> statuses.fetch(members.neighbors()));
+  private void compareDisks() {
+    disk.compareWith(settings.self(), space, () -> statuses.fetch(members.neighbors()));
   }
 
   void checkDisks() {
@@ -506,7 +539,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     groups.forEach(transfers::resignIfDamaged);
     disk.repair();
     if (disk.isPeerLowOnSpace()) {
-      var unused = compareDisks();
+      compareDisks();
     }
   }
 
@@ -525,105 +558,101 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * Checks the leaders and the disk. Runs on a dedicated thread, because the others block on disk
    * I/O.
    */
-  private void watch() {
-    boolean hasLeft = false;
-    boolean isBusy = isBusy();
-    groups.forEach(each -> each.group().queue().expire(System.nanoTime()));
-    disk.checkPace();
-    for (LocalReplica each : groups) {
-      ReplicaGroup group = each.group();
-      try {
-        if (stopReason.isPresent()) {
-          return;
-        } else if (each.machine().isEmpty()) {
-          continue;
-        } else if (!group.refreshLeader() && !startup.isJoining() && !each.isInTransition()) {
-          if (endedChecks == ENDED_CHECKS_MAX) {
-            stopReplication("its Raft server has closed a group", "Restart this node");
+  private final class WatchTask {
+    private final Map<Integer, SlowDiskDetector> paces = new HashMap<>(); // by group
+    private long watchedNanos = System.nanoTime();
+    private int busyChecks; // for which this node still counts as busy
+    private int endedChecks; // since Ratis closed a group
+
+    void run() {
+      boolean hasLeft = false;
+      boolean isBusy = isBusy();
+      groups.forEach(each -> each.group().queue().expire(System.nanoTime()));
+      disk.checkPace(this::pace);
+      for (LocalReplica each : groups) {
+        ReplicaGroup group = each.group();
+        try {
+          if (stopReason().isPresent()) {
             return;
+          } else if (each.machine().isEmpty()) {
+            continue;
+          } else if (!group.refreshLeader() && !startup.isJoining() && !each.isInTransition()) {
+            if (endedChecks == ENDED_CHECKS_MAX) {
+              stopReplication("its Raft server has closed a group", "Restart this node");
+              return;
+            }
+            hasLeft |= members.isWanted(each); // unless it turns out to have been removed
+            continue;
           }
-          hasLeft |= members.isWanted(each); // unless it turns out to have been removed
-          continue;
-        }
-        group.watchDisk(disk.isFailing(), disk.isSlow() || disk.hasYielded(), isBusy);
-        group.lacksArchive(lacksArchive);
-        transfers.resignIfUnfit(each);
-        if (each.machine().isPresent()) {
-          each.machine().get().resume();
-        }
-      } catch (IOException | RuntimeException e) {
-        LOG.debug("Cannot check Raft group {}", each.number(), e);
-      }
-    }
-    endedChecks = hasLeft ? endedChecks + 1 : 0;
-    watchedNanos = System.nanoTime();
-  }
-
-  /** Whether this node is starting, loading or short of CPU time, which also delays its writes. */
-  private boolean isBusy() {
-    long sleptMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - watchedNanos);
-    boolean isBusy =
-        sleptMillis > 2L * SlowDiskDetector.CHECK_MILLIS
-            || !startup.isComplete()
-            || leadership.damper().isLoading();
-    busyChecks = isBusy ? BUSY_CHECKS : Math.max(0, busyChecks - 1);
-    return busyChecks > 0;
-  }
-
-  /**
-   * Balances leadership at startup. When all nodes start together, any of them can win an election.
-   * Topics run on their group's leader, so balancing later would move them just as their first
-   * messages arrive.
-   */
-  private void balanceAtStart() {
-    boolean isBalanced = false;
-    try {
-      boolean isKnown = groups.stream().noneMatch(group -> group.members().isEmpty());
-      isBalanced = isKnown;
-      for (LocalReplica group : groups) {
-        if (isKnown && group.leads() && group.group().keys().hasMessages()) {
-          isBalanced &= transfers.balance(group, groups);
+          var node = new Health(disk.isFailing(), disk.isSlow() || disk.hasYielded(), lacksArchive);
+          group.watchDisk(pace(each), node, isBusy);
+          transfers.resignIfUnfit(each);
+          if (each.machine().isPresent()) {
+            each.machine().get().resume();
+          }
+        } catch (IOException | RuntimeException e) {
+          LOG.debug("Cannot check Raft group {}", each.number(), e);
         }
       }
-    } catch (IOException | RuntimeException e) {
-      LOG.debug("Cannot balance Raft leadership yet", e);
-      isBalanced = false;
+      endedChecks = hasLeft ? endedChecks + 1 : 0;
+      watchedNanos = System.nanoTime();
     }
-    startup.onBalancing(isBalanced, System.nanoTime());
+
+    /**
+     * Whether this node is starting, loading or short of CPU time, which also delays its writes.
+     */
+    private boolean isBusy() {
+      long sleptMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - watchedNanos);
+      boolean isBusy =
+          sleptMillis > 2L * SlowDiskDetector.CHECK_MILLIS
+              || !startup.isComplete()
+              || leadership.damper().isLoading();
+      busyChecks = isBusy ? BUSY_CHECKS : Math.max(0, busyChecks - 1);
+      return busyChecks > 0;
+    }
+
+    private SlowDiskDetector pace(LocalReplica group) {
+      return paces.computeIfAbsent(group.number(), any -> new SlowDiskDetector());
+    }
   }
 
   /** Measures the replicas' lag, and transfers groups to a replica that more nodes can reach. */
-  private void checkPeers() {
-    if (groups.isEmpty()) {
-      return;
+  private final class PeerTask {
+    private final LogLimit archiveLog = new LogLimit(Duration.ofHours(1));
+    private long measuredNanos = System.nanoTime();
+
+    void run() {
+      if (groups.isEmpty()) {
+        return;
+      }
+      long since = measuredNanos;
+      measuredNanos = System.nanoTime();
+      monitor.measure(statuses.receivedSince(since), startup.isComplete());
+      members.observe();
+      Set<Endpoint> neighbors = members.neighbors();
+      boolean isController = controller.isActive();
+      statuses.poll(
+          Stream.concat(others().stream(), neighbors.stream()).toList(),
+          node -> isController || neighbors.contains(node));
+      if (!monitor.statuses().stream().allMatch(ReplicaSummary::inSync)
+          || !contacts.nodes().containsAll(neighbors)) {
+        statuses.request(neighbors);
+      }
+      Map<Endpoint, NodeStatus.Activity> responding =
+          new HashMap<>(Map.of(settings.self(), activity()));
+      statuses.trusted().forEach((node, status) -> responding.put(node, status.activity()));
+      lacksArchive = Survey.withoutArchive(responding).contains(settings.self());
+      if (lacksArchive && !contacts.isStarting() && archiveLog.allows(System.nanoTime())) {
+        LOG.warn(
+            "This node has not read the --archive that the other nodes use, so it hands its topics to them");
+      }
+      // A seed that returns with an empty disk must hear from this node before it bootstraps.
+      statuses.request(
+          settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
+      List<Endpoint> better =
+          contacts.update(connections.takeBroken(), leadership.damper().isLoading());
+      groups.forEach(group -> transfers.preferConnected(group, better));
     }
-    long since = measuredNanos;
-    measuredNanos = System.nanoTime();
-    monitor.measure(statuses.receivedSince(since), startup.isComplete());
-    members.observe();
-    Set<Endpoint> neighbors = members.neighbors();
-    boolean isController = controller.isActive();
-    statuses.poll(
-        Stream.concat(others().stream(), neighbors.stream()).toList(),
-        node -> isController || neighbors.contains(node));
-    if (!monitor.statuses().stream().allMatch(ReplicaSummary::inSync)
-        || !contacts.nodes().containsAll(neighbors)) {
-      statuses.request(neighbors);
-    }
-    Map<Endpoint, NodeStatus.Activity> responding =
-        new HashMap<>(Map.of(settings.self(), activity()));
-    statuses.trusted().forEach((node, status) -> responding.put(node, status.activity()));
-    lacksArchive = Survey.withoutArchive(responding).contains(settings.self());
-    if (lacksArchive && !contacts.isStarting() && archiveLog.allows(System.nanoTime())) {
-      LOG.warn(
-          "This node has not read the --archive that the other nodes use, so it hands its topics to them");
-    }
-    // A seed that returns with an empty disk must hear from this node before it bootstraps.
-    statuses.request(
-        settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
-    List<Endpoint> better =
-        contacts.update(connections.takeBroken(), leadership.damper().isLoading());
-    groups.forEach(group -> transfers.preferConnected(group, better));
   }
 
   /**
@@ -657,8 +686,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   @Override
   public Map<Endpoint, String> exchange(String ownProof, int ownArchiveId) {
-    archiveProof = ownProof;
-    archiveId = ownArchiveId;
+    archive = new OwnArchive(ownProof, ownArchiveId);
     List<Endpoint> others =
         groups.stream()
             .flatMap(group -> group.nodes().stream())
@@ -692,9 +720,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private void stopReplication(String message) {
-    if (stopReason.isEmpty() && !syncing.isShutdown()) {
-      stopReason = Optional.of(message);
-      LOG.error("{}", stopReason.get());
+    if (!syncing.isShutdown() && stopReason.compareAndSet(null, message)) {
+      LOG.error("{}", message);
       var unused = CompletableFuture.runAsync(this::stop);
     }
   }
@@ -757,7 +784,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** The nodes and groups, from statuses that are a few seconds old. Does not block. */
   public ClusterLayout layout() {
     if (leadership.shards() == 0) {
-      return awaited;
+      return awaited.layout();
     }
     Survey all = survey();
     Map<Endpoint, Duration> silences = statuses.silences();
@@ -841,7 +868,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** Like {@link #clusterId}, or else that of the cluster that this node is waiting to join. */
   public Optional<String> expectedClusterId() {
-    return clusterId().or(() -> awaitedId);
+    return clusterId().or(() -> awaited.id());
   }
 
   /**
@@ -849,12 +876,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * replicating.
    */
   public Optional<String> stopReason() {
-    return stopReason;
+    return Optional.ofNullable(stopReason.get());
   }
 
   /** Present if this node was removed while it was running, and would rejoin after a restart. */
   public Optional<String> restartReason() {
-    return settings.rejoins() && stopReason.isPresent()
+    return settings.rejoins() && stopReason().isPresent()
         ? identity
             .current()
             .rejection()
@@ -864,8 +891,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** The reason why writes are currently impossible; empty if they are possible. */
   public Optional<String> unavailableReason() {
-    if (stopReason.isPresent()) {
-      return stopReason;
+    if (stopReason().isPresent()) {
+      return stopReason();
     }
     if (!startup.isComplete()) {
       return Optional.of(startingReason());

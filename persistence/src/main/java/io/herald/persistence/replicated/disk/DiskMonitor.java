@@ -25,7 +25,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -145,15 +144,11 @@ public final class DiskMonitor implements PeerDisks {
     return hasYielded;
   }
 
-  private boolean inAnyGroup(Predicate<SlowDiskDetector> test) {
-    return groups.stream().anyMatch(each -> test.test(each.group().pace()) && each.isMember());
-  }
-
-  /** Checks all groups for a stalled or slow disk. Called on the watcher thread. */
-  public void checkPace() {
-    hangs = inAnyGroup(SlowDiskDetector::hangs);
+  /** Checks all groups for a stalled or slow disk. */
+  public void checkPace(Function<LocalReplica, SlowDiskDetector> pace) {
+    hangs = groups.stream().anyMatch(each -> pace.apply(each).hangs() && each.isMember());
     boolean wasSlow = isSlow;
-    isSlow = inAnyGroup(SlowDiskDetector::isSlow);
+    isSlow = groups.stream().anyMatch(each -> pace.apply(each).isSlow() && each.isMember());
     if (isSlow && !wasSlow) {
       LOG.warn(
           "This node's disk is slow: a write took 2 s, or the disk keeps lagging"
@@ -203,7 +198,7 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   /** Polls the other nodes and records the free space on those that replicate this node's data. */
-  public Map<Endpoint, NodeStatus> compareWith(
+  public void compareWith(
       Endpoint self, DiskSpace space, Supplier<Map<Endpoint, NodeStatus>> poll) {
     Map<Integer, Long> usedBytes = usedBytes();
     Map<Endpoint, NodeStatus> answers = poll.get();
@@ -221,7 +216,6 @@ public final class DiskMonitor implements PeerDisks {
       polled = Optional.of(new DiskPoll(keys, reports(own, level, answers, usedBytes)));
       othersFreeBytes = lowestFreeBytes(self, own, answers);
     }
-    return answers;
   }
 
   /** A group keeps its previous reports while too few members respond. */

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One of the Raft groups across which topics and partitions are distributed. Tracks the leader and
- * submits the proposals of its {@link ProposalQueue} to the local Raft server.
+ * submits the proposals of its {@link ProposalQueue} to the local Raft server. Thread-safe.
  */
 public final class ReplicaGroup {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
@@ -58,6 +58,15 @@ public final class ReplicaGroup {
   /** A healthy disk stores an entry within this time. */
   private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+  /** What keeps this node from leading well. A full disk counts as slow. */
+  public record Health(boolean isDiskFailing, boolean isDiskSlow, boolean lacksArchive) {
+    public boolean hasBadDisk() {
+      return isDiskFailing || isDiskSlow;
+    }
+  }
+
+  private record Leader(String disk, long sinceNanos) {}
+
   private final int number;
   private final GroupKeys keys;
   private volatile ClusterMap.Group definition;
@@ -66,20 +75,16 @@ public final class ReplicaGroup {
   private final long electionNanos;
   private final Runnable leaderHasChanged;
   private final ClientId directClient = ClientId.randomId();
-  private final SlowDiskDetector pace = new SlowDiskDetector();
   private final ExecutorService proposer; // one thread
 
   private volatile RaftServer server;
   private volatile RaftServer.Division division; // null until Raft has started a replica
   private volatile TermIndex lastEntry; // null until watchDisk has seen one
   private RaftTransport transport;
-  private volatile boolean isDiskFailing;
-  private volatile boolean isDiskSlow;
-  private volatile boolean lacksArchive;
+  private volatile Health health = new Health(false, false, false);
   private volatile boolean isAdmitted;
   private volatile boolean isStopping;
-  private volatile String leader = "";
-  private volatile long leaderSince;
+  private volatile Leader leader;
   private final AtomicLong readyTerm = new AtomicLong(); // the last in which this node could lead
 
   public ReplicaGroup(
@@ -94,7 +99,7 @@ public final class ReplicaGroup {
     this.queue = new ProposalQueue(number, entryBytesMax);
     this.answeredMillis = failureAfter.toMillis() / 2; // more than two heartbeat intervals
     this.electionNanos = 2 * failureAfter.toNanos();
-    this.leaderSince = System.nanoTime() - electionNanos;
+    this.leader = new Leader("", System.nanoTime() - electionNanos);
     this.leaderHasChanged = leaderHasChanged;
     this.proposer =
         new ThreadPoolExecutor(
@@ -144,12 +149,13 @@ public final class ReplicaGroup {
 
   /** The leader's {@code RaftMember.disk}; empty if there is no leader. */
   String leader() {
-    return leader;
+    return leader.disk();
   }
 
   /** Whether there is a leader or a new one is being elected. */
   boolean hasLeader() {
-    return !leader.isEmpty() || System.nanoTime() - leaderSince < electionNanos;
+    Leader known = leader;
+    return !known.disk().isEmpty() || System.nanoTime() - known.sinceNanos() < electionNanos;
   }
 
   /**
@@ -162,15 +168,14 @@ public final class ReplicaGroup {
     DivisionInfo info = server.getDivision(id()).getInfo();
     boolean isRunning = !info.getLifeCycleState().isClosingOrClosed();
     String now = isRunning && info.getLeaderId() != null ? info.getLeaderId().toString() : "";
-    if (!now.equals(leader)) {
+    if (!now.equals(leader())) {
       onLeaderChanged(now);
     }
     return isRunning;
   }
 
   public void onLeaderChanged(String peer) {
-    leaderSince = System.nanoTime();
-    leader = peer;
+    leader = new Leader(peer, System.nanoTime());
     leaderHasChanged.run();
   }
 
@@ -306,7 +311,9 @@ public final class ReplicaGroup {
 
   /** Whether this node has led the group for at least the given time. */
   public boolean hasLedFor(long nanos) {
-    return leader.equals(server.getId().toString()) && System.nanoTime() - leaderSince >= nanos;
+    Leader known = leader;
+    return known.disk().equals(server.getId().toString())
+        && System.nanoTime() - known.sinceNanos() >= nanos;
   }
 
   /**
@@ -375,22 +382,25 @@ public final class ReplicaGroup {
   }
 
   /**
-   * Checks whether this node's disk keeps up with the Raft log ({@link SlowDiskDetector}).
+   * Checks whether this node's disk keeps up with the Raft log, and updates {@link #health}.
    *
-   * @param isFailing whether the disk is rejecting writes or stalled in any group
-   * @param isSlow whether any group considers the disk slow, or it is full
+   * @param pace the caller's detector for this group
+   * @param node the health across all groups
    * @param isBusy whether this node is starting, loading or short of CPU time
    */
-  public void watchDisk(boolean isFailing, boolean isSlow, boolean isBusy) throws IOException {
+  public void watchDisk(SlowDiskDetector pace, Health node, boolean isBusy) throws IOException {
     RaftServer.Division own = server.getDivision(id());
     RaftLog log = own.getRaftLog();
     TermIndex last = log.getLastEntryTermIndex();
     lastEntry = last;
     long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
-    boolean isLate = isLate(own, written);
+    boolean isLate = isLate(own, written, pace.isSlow());
     pace.check(written, log.getFlushIndex(), isLate, isBusy);
-    isDiskFailing = isFailing || pace.hangs();
-    isDiskSlow = isSlow || pace.isSlow();
+    health =
+        new Health(
+            node.isDiskFailing() || pace.hangs(),
+            node.isDiskSlow() || pace.isSlow(),
+            node.lacksArchive());
   }
 
   /**
@@ -399,9 +409,9 @@ public final class ReplicaGroup {
    * are slow. A follower has nothing to compare with, so it only checks whether a disk already
    * flagged as slow is still slow.
    */
-  private boolean isLate(RaftServer.Division own, long entry) {
+  private boolean isLate(RaftServer.Division own, long entry, boolean wasSlow) {
     boolean leads = own.getInfo().isLeader();
-    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || pace.isSlow())) {
+    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || wasSlow)) {
       return false;
     }
     LockSupport.parkNanos(FLUSH_NANOS);
@@ -413,44 +423,27 @@ public final class ReplicaGroup {
                 > followers.length + 1);
   }
 
-  /** May be called only by the thread that calls {@link #watchDisk}. */
-  public SlowDiskDetector pace() {
-    return pace;
-  }
-
-  /**
-   * Whether this node's disk is failing or was recently slow, which delays the groups that it
-   * leads.
-   */
-  public boolean hasBadDisk() {
-    return isDiskFailing || isDiskSlow;
-  }
-
-  public boolean isDiskFailing() {
-    return isDiskFailing;
+  public Health health() {
+    return health;
   }
 
   /** This node's fitness, assuming that its replica is intact. */
   public Fitness fitness() {
-    if (isDiskFailing || isStopping) {
+    Health now = health;
+    if (now.isDiskFailing() || isStopping) {
       return Fitness.UNFIT;
     }
-    return isDiskSlow || lacksArchive || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
-  }
-
-  /** Sets whether this node cannot read the archive that most other nodes can. */
-  public void lacksArchive(boolean lacks) {
-    lacksArchive = lacks;
+    return now.isDiskSlow() || now.lacksArchive() || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
   }
 
   /** Why this node should not lead, to complete "because". */
   public String handicap() {
-    if (hasBadDisk()) {
+    if (health.hasBadDisk()) {
       return "of a problem with this node's disk";
     } else if (isStopping) {
       return "this node is stopping";
     }
-    return isAdmitted && lacksArchive
+    return isAdmitted && health.lacksArchive()
         ? "this node has not read the --archive of the other nodes"
         : "this node is still starting";
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
+import io.herald.persistence.replicated.raft.ReplicaGroup.Health;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import java.io.IOException;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ReplicaGroupTest {
+  private final SlowDiskDetector pace = new SlowDiskDetector();
   private final ReplicaGroup group =
       new ReplicaGroup(
           new ClusterMap.Group(0, UUID.randomUUID(), 0, List.of(), 0),
@@ -85,7 +87,7 @@ class ReplicaGroupTest {
   void fitnessReflectsTheStateOfTheNode(
       boolean isFailing, boolean isSlow, boolean stops, Fitness expected) throws IOException {
     startWithEntry(7, new long[] {7, 7});
-    group.watchDisk(isFailing, isSlow, false);
+    group.watchDisk(pace, new Health(isFailing, isSlow, false), false);
     if (stops) {
       group.retire();
     }
@@ -97,7 +99,7 @@ class ReplicaGroupTest {
   void aLeaderKeepsItsGroupDuringAShortStall() throws IOException {
     startWithEntry(6, new long[] {7, 7});
     for (int check = 0; check < 5; check++) {
-      group.watchDisk(false, false, false);
+      group.watchDisk(pace, new Health(false, false, false), false);
     }
     assertThat(group.fitness()).isEqualTo(Fitness.FIT);
   }
