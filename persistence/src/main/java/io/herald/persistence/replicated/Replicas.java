@@ -546,11 +546,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** Limits the size of changes to what every node can store. */
   private void limitChanges(Map<Endpoint, NodeStatus> peers) {
     int bytesMax =
-        IntStream.concat(
-                IntStream.of(identity.current().changeBytesMax()),
-                peers.values().stream().mapToInt(NodeStatus::changeBytesMax))
-            .min()
-            .getAsInt();
+        peers.values().stream()
+            .mapToInt(NodeStatus::changeBytesMax)
+            .reduce(identity.current().changeBytesMax(), Math::min);
     groups.forEach(group -> group.group().queue().limitEntryBytes(bytesMax));
   }
 
@@ -1015,9 +1013,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     monitoring.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();
-    for (LocalReplica group : groups) {
-      group.group().close();
-    }
+    groups.forEach(group -> group.group().close());
     try (connections) {
       if (server.hasStarted()) {
         makeDurable();
