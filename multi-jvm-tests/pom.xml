@@ -210,7 +210,7 @@
               <arguments>
                 <argument>-cp</argument>
                 <classpath/>
-                <argument>io.herald.multijvm.ConsolePictures</argument>
+                <argument>io.herald.multijvm.operations.ConsolePictures</argument>
                 <argument>${project.basedir}/../docs/pictures</argument>
               </arguments>
             </configuration>

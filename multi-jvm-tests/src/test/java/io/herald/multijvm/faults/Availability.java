@@ -3,9 +3,9 @@ package io.herald.multijvm.faults;
 import static io.herald.multijvm.faults.history.Invariant.I9_RECOVERED;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.LoggedDisruptions;
+import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;

@@ -2,13 +2,13 @@ package io.herald.multijvm.faults;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.herald.multijvm.RawClient;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.FaultProxy;
 import io.herald.multijvm.faults.harness.ProxyRules;
 import io.herald.multijvm.faults.history.ChannelKey;
 import io.herald.multijvm.faults.load.Composer;
 import io.herald.multijvm.faults.load.Composer.Command;
+import io.herald.multijvm.harness.RawClient;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package io.herald.multijvm.faults;
 
-import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.CpuHogs;
 import io.herald.multijvm.faults.harness.TestCluster;
+import io.herald.multijvm.harness.HeraldOnly;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;

@@ -1,9 +1,9 @@
 package io.herald.multijvm.faults;
 
-import io.herald.multijvm.HeraldOnly;
-import io.herald.multijvm.SharedCassandra;
-import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.TestCluster;
+import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.harness.SharedCassandra;
+import io.herald.multijvm.harness.StartsCluster;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;

@@ -1,11 +1,11 @@
 package io.herald.multijvm.faults;
 
-import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.CpuHogs;
 import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.faults.history.Send;
 import io.herald.multijvm.faults.load.Composer.Command;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.NsqConnection;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.herald.multijvm.faults;
 
-import io.herald.multijvm.HeraldOnly;
 import io.herald.multijvm.faults.harness.TestCluster;
+import io.herald.multijvm.harness.HeraldOnly;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;

@@ -3,14 +3,14 @@ package io.herald.multijvm.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.HeraldOnly;
-import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.PreviousBuild;
-import io.herald.multijvm.StartsCluster;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.faults.load.Workload;
+import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.harness.HttpProbe;
+import io.herald.multijvm.harness.PreviousBuild;
+import io.herald.multijvm.harness.StartsCluster;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.herald.multijvm.model;
 
-import io.herald.multijvm.SharedCassandra;
-import io.herald.multijvm.StartsCluster;
+import io.herald.multijvm.harness.SharedCassandra;
+import io.herald.multijvm.harness.StartsCluster;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;

@@ -1,6 +1,6 @@
 package io.herald.multijvm.model;
 
-import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.harness.LaunchOptions;
 import java.time.Duration;
 import java.util.List;
 

@@ -2,9 +2,9 @@ package io.herald.multijvm.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.multijvm.HeraldOnly;
-import io.herald.multijvm.LaunchOptions;
 import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.model.Driver.Failure;
 import io.herald.testkit.Volume;
 import java.io.IOException;

@@ -1,12 +1,5 @@
 package io.herald.multijvm.model;
 
-import io.herald.multijvm.BrokerProcess;
-import io.herald.multijvm.ChildProcess;
-import io.herald.multijvm.HeraldTool;
-import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.LaunchOptions;
-import io.herald.multijvm.SmallDisk;
-import io.herald.multijvm.WorkDirectory;
 import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.LoggedDisruptions;
 import io.herald.multijvm.faults.harness.NodeAddresses;
@@ -15,6 +8,13 @@ import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.multijvm.faults.history.TopicHistory;
+import io.herald.multijvm.harness.BrokerProcess;
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.HeraldTool;
+import io.herald.multijvm.harness.HttpProbe;
+import io.herald.multijvm.harness.LaunchOptions;
+import io.herald.multijvm.harness.SmallDisk;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.io.File;

@@ -2,9 +2,9 @@ package io.herald.multijvm.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.multijvm.ChildProcess;
-import io.herald.multijvm.HeraldOnly;
-import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.simulation.Determinism;
 import io.herald.testkit.Volume;
 import java.io.IOException;

@@ -4,7 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.UnsynchronizedAppenderBase;
-import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.model.Driver.Failure;
 import io.herald.multijvm.simulation.Determinism;
 import io.herald.multijvm.simulation.Simulation;

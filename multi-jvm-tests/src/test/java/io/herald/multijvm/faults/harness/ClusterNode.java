@@ -1,9 +1,9 @@
 package io.herald.multijvm.faults.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.BrokerProcess;
-import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.harness.BrokerProcess;
+import io.herald.multijvm.harness.HttpProbe;
+import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.testkit.Await;
 import io.herald.testkit.ProcessUsage;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.herald.multijvm.faults.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.HttpProbe;
+import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.time.Duration;

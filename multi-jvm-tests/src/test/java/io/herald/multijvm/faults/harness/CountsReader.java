@@ -1,9 +1,9 @@
 package io.herald.multijvm.faults.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.history.FinalCounts;
 import io.herald.multijvm.faults.history.FinalCounts.Account;
+import io.herald.multijvm.harness.HttpProbe;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.util.ArrayList;

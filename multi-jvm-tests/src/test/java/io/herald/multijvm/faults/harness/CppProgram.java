@@ -1,7 +1,7 @@
 package io.herald.multijvm.faults.harness;
 
-import io.herald.multijvm.ChildProcess;
-import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.WorkDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.herald.multijvm.faults.harness;
 
-import io.herald.multijvm.ChildProcess;
-import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Cores;
 import io.herald.testkit.Programs;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.herald.multijvm.faults.harness;
 
-import io.herald.multijvm.LaunchOptions;
+import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.testkit.FreePort;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -2,8 +2,8 @@ package io.herald.multijvm.faults.harness;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.multijvm.ChildProcess;
-import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,10 +1,10 @@
 package io.herald.multijvm.faults.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.multijvm.CassandraProcess;
-import io.herald.multijvm.LaunchOptions;
-import io.herald.multijvm.SharedCassandra;
-import io.herald.multijvm.WorkDirectory;
+import io.herald.multijvm.harness.CassandraProcess;
+import io.herald.multijvm.harness.LaunchOptions;
+import io.herald.multijvm.harness.SharedCassandra;
+import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -2,7 +2,7 @@ package io.herald.multijvm.faults.history;
 
 import static io.herald.multijvm.faults.history.Invariant.I10_ORDERLY;
 
-import io.herald.multijvm.ErrorCodes;
+import io.herald.multijvm.harness.ErrorCodes;
 
 /**
  * I10: only documented errors and bounded memory. Also reports violations found by the

@@ -1,10 +1,10 @@
 package io.herald.multijvm.faults.load;
 
-import io.herald.multijvm.HttpProbe;
-import io.herald.multijvm.HttpProbe.Response;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.StampedMessage;
 import io.herald.multijvm.faults.load.Composer.Post;
+import io.herald.multijvm.harness.HttpProbe;
+import io.herald.multijvm.harness.HttpProbe.Response;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.time.Duration;

@@ -1,6 +1,5 @@
 package io.herald.multijvm.faults.load;
 
-import io.herald.multijvm.HttpProbe;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.CountsReader;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -9,6 +8,7 @@ import io.herald.multijvm.faults.history.ChannelKey;
 import io.herald.multijvm.faults.history.FinalCounts;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;

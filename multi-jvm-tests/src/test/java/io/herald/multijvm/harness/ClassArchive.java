@@ -1,0 +1,143 @@
+package io.herald.multijvm.harness;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.testkit.JavaCommand;
+import java.io.File;
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.spi.ToolProvider;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import java.util.zip.CRC32;
+
+/**
+ * A class data sharing archive like the one from {@code ./herald build}. Without it, a node spends
+ * most of its startup time loading classes. It is created once for the classes under test and
+ * reused by later runs; if that fails, nodes just start more slowly. Nodes with the Cassandra store
+ * load thousands more classes and use a separate archive.
+ */
+public final class ClassArchive {
+  private static final Duration LIMIT = Duration.ofMinutes(15);
+
+  /** Libraries that change a program's behavior merely by being on the class path. */
+  private static final Pattern FOREIGN =
+      Pattern.compile("spring-|opentelemetry-(?!proto)|micrometer-");
+
+  private static List<String> options; // null until first requested
+  private static volatile List<String> optionsOnCassandra; // null until there is a Cassandra
+
+  private ClassArchive() {}
+
+  /** JVM options for a node: its class path and the archive. */
+  public static synchronized List<String> options() throws Exception {
+    if (options == null) {
+      options = options("classes", List.of());
+    }
+    return options;
+  }
+
+  /** JVM options for a node with the Cassandra or replicated store, which share many classes. */
+  static List<String> optionsOnCassandra() throws Exception {
+    List<String> own = optionsOnCassandra;
+    return own == null ? options() : own;
+  }
+
+  /** Creates the archive for nodes with the Cassandra store, using these launch options. */
+  static void learn(LaunchOptions onCassandra) throws Exception {
+    List<String> flags = onCassandra.heraldFlags();
+    List<String> settings = new ArrayList<>();
+    for (int i = 0; i < flags.size(); i += 2) {
+      settings.add(flags.get(i) + "=" + flags.get(i + 1));
+    }
+    optionsOnCassandra = options("classes-cassandra", settings);
+  }
+
+  private static List<String> options(String name, List<String> settings) throws Exception {
+    List<Path> jars = jars();
+    String classPath =
+        jars.stream().map(Path::toString).collect(Collectors.joining(File.pathSeparator));
+    int java = JavaCommand.featureVersion(JavaCommand.HERALD_HOME);
+    Path archive = WorkDirectory.target().resolve(name + java + "-" + fingerprint(jars) + ".jsa");
+    if (!Files.exists(archive)) {
+      make(archive, classPath, settings);
+    }
+    return List.of(
+        "-XX:SharedArchiveFile=" + archive,
+        "-Xlog:cds=off", // so that all output comes from the node
+        "-Xlog:cds+dynamic=off",
+        "-cp",
+        classPath);
+  }
+
+  /** The test class path without the tests and test-only libraries. */
+  private static List<Path> jars() throws IOException, URISyntaxException {
+    Path tests =
+        Path.of(ClassArchive.class.getProtectionDomain().getCodeSource().getLocation().toURI());
+    List<Path> jars = new ArrayList<>();
+    for (String entry : System.getProperty("java.class.path").split(File.pathSeparator, -1)) {
+      Path path = Path.of(entry).toAbsolutePath();
+      if (!entry.isEmpty()
+          && !path.equals(tests)
+          && !FOREIGN.matcher(path.getFileName().toString()).lookingAt()
+          && Files.exists(path)) {
+        jars.add(Files.isDirectory(path) ? packed(path) : path);
+      }
+    }
+    return jars;
+  }
+
+  /**
+   * Packs a module that Maven has not packaged yet, because the JVM does not archive classes from
+   * directories.
+   */
+  private static Path packed(Path module) throws IOException {
+    List<Path> files;
+    try (Stream<Path> all = Files.walk(module)) {
+      files = all.filter(Files::isRegularFile).sorted().toList();
+    }
+    Path jar = WorkDirectory.target().resolve("module-" + fingerprint(files) + ".jar");
+    if (!Files.exists(jar)) {
+      Path made = WorkDirectory.create().resolve("module.jar");
+      ToolProvider.findFirst("jar")
+          .orElseThrow()
+          .run(System.out, System.err, "cfM", made.toString(), "-C", module.toString(), ".");
+      Files.move(made, jar, StandardCopyOption.ATOMIC_MOVE);
+      WorkDirectory.delete(made.getParent());
+    }
+    return jar;
+  }
+
+  private static void make(Path archive, String classPath, List<String> settings) throws Exception {
+    Path data = WorkDirectory.create();
+    Path made = data.resolveSibling(data.getFileName() + ".jsa");
+    List<String> command = JavaCommand.forHerald();
+    command.addAll(List.of("-XX:+UseG1GC", "-XX:ArchiveClassesAtExit=" + made));
+    command.addAll(List.of("-cp", classPath, "io.herald.apps.TrainingRun", data.toString()));
+    command.addAll(settings);
+    ChildProcess training = ChildProcess.start(command, WorkDirectory.newLog("training"));
+    if (training.awaitEnd(LIMIT) == 0) {
+      Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never expose a partial archive
+    } else {
+      System.err.println("no class archive, so nodes start slowly: " + training.logTail());
+    }
+    WorkDirectory.delete(data);
+  }
+
+  /** Changes whenever a file is rebuilt. */
+  private static String fingerprint(List<Path> files) throws IOException {
+    CRC32 sum = new CRC32();
+    for (Path file : files) {
+      String line = file + " " + Files.size(file) + " " + Files.getLastModifiedTime(file) + "\n";
+      sum.update(line.getBytes(UTF_8));
+    }
+    return Long.toHexString(sum.getValue());
+  }
+}

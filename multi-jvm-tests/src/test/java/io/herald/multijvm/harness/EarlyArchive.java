@@ -1,0 +1,27 @@
+package io.herald.multijvm.harness;
+
+import org.junit.platform.launcher.LauncherSession;
+import org.junit.platform.launcher.LauncherSessionListener;
+
+/**
+ * Builds the {@link ClassArchive} while JUnit is still discovering tests and checking module rules,
+ * so that the first nodes do not have to wait for it.
+ */
+public final class EarlyArchive implements LauncherSessionListener {
+  @Override
+  public void launcherSessionOpened(LauncherSession session) {
+    if (!BrokerProcess.isNsqd()) {
+      Thread thread = new Thread(EarlyArchive::make, "class-archive");
+      thread.setDaemon(true);
+      thread.start();
+    }
+  }
+
+  private static void make() {
+    try {
+      ClassArchive.options();
+    } catch (Exception failure) {
+      // The first test that starts a node retries and reports the failure.
+    }
+  }
+}
