@@ -184,8 +184,8 @@ final class Node {
         RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
       }
       cluster.exchange(broker.stats().traffic());
-      settingsSync =
-          TopicSettingsSync.start(system, broker, () -> cluster.others(system.address()));
+      settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
+      settingsSync.serve(broker);
       backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);
       if (!isShared) { // as with nsqd, an open port means that the node can serve
         recoverStore();
@@ -425,24 +425,27 @@ final class Node {
   }
 
   /**
-   * The channels already registered for a new topic, in this cluster and in external nsqlookupds.
+   * The channels and settings that a new topic already has, in this cluster and in external
+   * nsqlookupds.
    */
   private final class ChannelsElsewhere implements KnownChannels {
     @Override
     public CompletionStage<Listing> of(TopicName topic) {
-      if (!settings.store().store().isShared() && lookup.lookup(topic.value()).isPresent()) {
-        settingsSync.copy(topic);
-      }
-      return cluster
-          .syncRegistry() // other nodes can forward a publish before this one opens its ports
-          .thenCompose(synced -> lookup.refresh(topic.value()))
-          .thenCombine(
-              retry(topic),
-              (fresh, listed) -> listed.and(Listing.of(lookup.channelsElsewhere(topic))));
+      return settingsSync
+          .whileCreating(topic, () -> retry(topic))
+          .thenApply(listed -> listed.and(Listing.of(lookup.channelsElsewhere(topic))));
     }
 
     @Override
     public CompletionStage<Listing> retry(TopicName topic) {
+      return cluster
+          .syncRegistry() // other nodes can forward a publish before this one opens its ports
+          .thenCompose(synced -> lookup.refresh(topic.value()))
+          .thenCompose(fresh -> settingsSync.listing(topic, lookup.otherNodesWith(topic)))
+          .thenCombine(external(topic), Listing::and);
+    }
+
+    private CompletionStage<Listing> external(TopicName topic) {
       return settings.broker().tcpAddress().isPath() // such a node never connects to them
           ? CompletableFuture.completedFuture(Listing.NONE)
           : lookupds.listing(topic);

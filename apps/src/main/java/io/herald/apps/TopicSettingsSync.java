@@ -1,7 +1,5 @@
 package io.herald.apps;
 
-import static java.util.stream.Collectors.toSet;
-
 import akka.actor.Address;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -11,24 +9,23 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Reconfiguration.ConfigChange;
-import io.herald.broker.request.Reconfiguration.PauseChannel;
-import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
-import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
+import io.herald.lookup.announce.Listing;
+import io.herald.lookup.announce.Listing.Value;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.util.LinkedHashSet;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,137 +33,117 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * Copies a topic's settings and paused state from other independent nodes when the topic is first
- * created on this node. Otherwise, a paused channel would deliver here, and messages that consumers
- * fail on would be redelivered forever.
+ * Exchanges a topic's settings and pauses between independent nodes, for one that creates the
+ * topic. Otherwise, a paused channel would deliver there, and messages that consumers fail on would
+ * be redelivered forever.
  */
-public record TopicSettingsSync(
-    ActorSystem<?> system, Broker broker, Supplier<List<Address>> others) {
-  private static final Logger LOG = LoggerFactory.getLogger(TopicSettingsSync.class);
+public final class TopicSettingsSync {
   private static final String NAME = "herald-settings";
-  private static final String ORDER_BY = "order-by";
-  private static final Duration ANSWER_WITHIN = Duration.ofSeconds(3);
+  private static final Duration FIRST_TIMEOUT = Duration.ofSeconds(1); // publishers are waiting
+  private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(3);
 
   record Ask(TopicName topic, ActorRef<Found> replyTo) implements NodeMessage {}
 
-  /** The settings and paused state that differ from those of a new topic. */
-  record Found(boolean isPaused, Set<ChannelName> pausedChannels, TopicConfig config)
-      implements NodeMessage {
-    static final Found NOTHING = new Found(false, Set.of(), TopicConfig.NONE);
+  record Found(Listing listing) implements NodeMessage {}
 
-    /** The changes that give a new topic the same settings and paused state. */
-    Set<TopicRequest> changes() {
-      Set<TopicRequest> changes = new LinkedHashSet<>();
-      if (isPaused) {
-        changes.add(new PauseTopic(true));
-      }
-      pausedChannels.forEach(channel -> changes.add(new PauseChannel(channel, true)));
-      SettingValues own = config.topic().with(TopicSettings.discovering(false)); // per node
-      if (!own.isEmpty()) {
-        changes.add(new ConfigChange(Optional.empty(), own.byName()));
-      }
-      config
-          .channels()
-          .forEach(
-              (channel, values) -> {
-                // The topic may reject order-by, which must not affect the other settings.
-                Map<String, String> others = new TreeMap<>(values.byName());
-                others.keySet().removeAll(ChannelSettings.pausing(false).keySet()); // see above
-                String orderBy = others.remove(ORDER_BY);
-                if (orderBy != null) {
-                  changes.add(new ConfigChange(Optional.of(channel), Map.of(ORDER_BY, orderBy)));
-                }
-                if (!others.isEmpty()) {
-                  changes.add(new ConfigChange(Optional.of(channel), others));
-                }
-              });
-      return changes;
-    }
+  private final ActorSystem<?> system;
+  private final Supplier<List<Address>> reachable;
+  private final Set<TopicName> creating = ConcurrentHashMap.newKeySet();
+
+  TopicSettingsSync(ActorSystem<?> system, Supplier<List<Address>> reachable) {
+    this.system = system;
+    this.reachable = reachable;
   }
 
-  /** Starts responding to other nodes; {@code others} supplies the reachable ones. */
-  public static TopicSettingsSync start(
-      ActorSystem<?> system, Broker broker, Supplier<List<Address>> others) {
+  /** Starts responding to other nodes. */
+  void serve(Broker broker) {
+    Behavior<Ask> answering =
+        Behaviors.receiveMessage(
+            ask -> {
+              own(broker, ask.topic()).thenApply(Found::new).thenAccept(ask.replyTo()::tell);
+              return Behaviors.same();
+            });
     system.systemActorOf(
-        NodeActors.supervised(answering(broker)),
+        NodeActors.supervised(answering),
         NAME,
         Props.empty().withDispatcherFromConfig(MetricsHistory.DISPATCHER));
-    return new TopicSettingsSync(system, broker, others);
   }
 
-  private static Behavior<Ask> answering(Broker broker) {
-    return Behaviors.receiveMessage(
-        ask -> {
-          broker
-              .ask(ask.topic(), new ShowConfig())
-              .thenApply(answers -> answers.as(ConfigShown.class).values().iterator().next())
-              .thenApply(shown -> found(broker.stats().topics().get(ask.topic()), shown.config()))
-              .exceptionally(noSuchTopic -> Found.NOTHING)
-              .thenAccept(ask.replyTo()::tell);
-          return Behaviors.same();
-        });
+  /** Reports the topic as absent during the query, so that two nodes never wait for each other. */
+  CompletionStage<Listing> whileCreating(
+      TopicName topic, Supplier<CompletionStage<Listing>> query) {
+    creating.add(topic);
+    return query.get().whenComplete((listing, failure) -> creating.remove(topic));
   }
 
-  private static Found found(TopicStats topic, TopicConfig config) {
-    return new Found(
-        topic.paused(),
-        topic.channels().entrySet().stream()
-            .filter(each -> each.getValue().paused() && !each.getKey().isEphemeral())
-            .map(Map.Entry::getKey)
-            .collect(toSet()),
-        config);
+  private CompletionStage<Listing> own(Broker broker, TopicName topic) {
+    if (creating.contains(topic)) {
+      return CompletableFuture.completedStage(Listing.NONE);
+    }
+    return broker
+        .ask(topic, new ShowConfig())
+        .thenApply(answers -> answers.as(ConfigShown.class).values().iterator().next())
+        .thenApply(shown -> inheritable(broker.stats().topics().get(topic), shown.config()))
+        .exceptionally(
+            failure ->
+                BrokerException.unwrap(failure) instanceof BrokerException refusal
+                        && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                    ? Listing.NONE
+                    : Listing.incomplete(system.address() + ": " + failure.getMessage()));
+  }
+
+  /** Omits what applies only to this node, and unpauses, because a pause on any node prevails. */
+  private static Listing inheritable(TopicStats topic, TopicConfig config) {
+    List<Value> values = new ArrayList<>(topic.paused() ? List.of(Value.TOPIC_PAUSED) : List.of());
+    SettingValues own = config.topic().with(TopicSettings.discovering(false));
+    own.byName().forEach((name, value) -> values.add(new Value(Optional.empty(), name, value)));
+    for (ChannelName channel : config.channels().keySet()) {
+      if (!channel.isEphemeral() && !topic.name().isEphemeral()) {
+        Map<String, String> set = new TreeMap<>(config.of(channel).byName());
+        set.keySet().removeAll(ChannelSettings.unusedSince(Instant.EPOCH).keySet());
+        ChannelSettings.pausing(false).forEach(set::remove);
+        set.forEach((name, value) -> values.add(new Value(Optional.of(channel), name, value)));
+      }
+    }
+    return Listing.ofValues(values);
   }
 
   /**
-   * Queries the other nodes and updates the topic as soon as it is open. If nodes do not respond,
-   * the console shows any differences.
+   * Queries the nodes with these Akka addresses. Waits only for reachable ones, and never fails.
    */
-  public void copy(TopicName topic) {
-    CompletionStage<Set<TopicRequest>> all =
-        CompletableFuture.completedFuture(new LinkedHashSet<>());
-    for (Address node : others.get()) {
+  CompletionStage<Listing> listing(TopicName topic, List<String> nodes) {
+    CompletionStage<Listing> all = CompletableFuture.completedStage(Listing.NONE);
+    for (String node : nodes) {
       all =
           all.thenCombine(
-              ask(node, topic),
-              (changes, found) -> {
-                changes.addAll(found.changes());
-                return changes;
-              });
+              isReachable(node)
+                  ? ask(node, topic)
+                  : CompletableFuture.completedStage(silence(node)),
+              Listing::and);
     }
-    all.thenAccept(
-        changes -> {
-          changes.forEach(change -> inherit(topic, change));
-          if (!changes.isEmpty()) {
-            LOG.info("Topic {} inherits its settings and paused state from other nodes", topic);
-          }
-        });
+    return all;
   }
 
-  private void inherit(TopicName topic, TopicRequest change) {
-    var unused =
-        broker
-            .ask(topic, change)
-            .whenComplete(
-                (applied, failure) -> {
-                  if (BrokerException.unwrap(failure) instanceof BrokerException refusal
-                      && refusal.reason() == BrokerException.Reason.INVALID) {
-                    LOG.warn(
-                        "Topic {} cannot inherit a setting from other nodes: {}",
-                        topic,
-                        refusal.getMessage());
-                  }
-                });
-  }
-
-  private CompletionStage<Found> ask(Address node, TopicName topic) {
-    ActorRef<Ask> remote = NodeActors.on(system, node.toString(), NAME);
+  private CompletionStage<Listing> ask(String node, TopicName topic) {
+    ActorRef<Ask> remote = NodeActors.on(system, node, NAME);
+    Duration timeout = creating.contains(topic) ? FIRST_TIMEOUT : RETRY_TIMEOUT;
     return AskPattern.<Ask, Found>ask(
-            remote, replyTo -> new Ask(topic, replyTo), ANSWER_WITHIN, system.scheduler())
-        .exceptionally(silent -> Found.NOTHING);
+            remote, replyTo -> new Ask(topic, replyTo), timeout, system.scheduler())
+        .handle((found, failure) -> found == null ? silence(node) : found.listing());
+  }
+
+  private Listing silence(String node) {
+    return isReachable(node)
+        ? Listing.incomplete(
+            node + ": no response; unpause the topic if delivery must not wait for it", true)
+        : Listing.incomplete(node + ": unreachable");
+  }
+
+  private boolean isReachable(String node) {
+    return reachable.get().stream().map(Address::toString).anyMatch(node::equals);
   }
 }

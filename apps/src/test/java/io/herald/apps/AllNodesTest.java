@@ -96,6 +96,29 @@ class AllNodesTest {
   }
 
   @Test
+  void aNewTopicHasTheSettingsOfTheOtherNodeFromTheStart() throws Exception {
+    NodeUnderTest old = NODES.get(0);
+    NodeUnderTest added = NODES.get(1);
+    String channel = "?topic=grown&channel=audit";
+    old.post("/topic/create?topic=grown");
+    old.post("/channel/create" + channel);
+    old.post("/channel/config" + channel + "&max-attempts=7&order-by=json:id");
+    old.post("/channel/pause" + channel);
+    old.post("/topic/pause?topic=grown");
+    Await.until(
+        "it is listed", () -> run("topic", "describe", "grown", "--server=" + http(1)) == 0);
+
+    added.post("/topic/create?topic=grown&partition_num=2");
+
+    assertThat(added.text("/channel/config" + channel)).contains("\"7\"").doesNotContain("json:id");
+    assertThat(added.get("/stats?format=json&topic=grown").findValuesAsText("paused"))
+        .containsOnly("true");
+    for (NodeUnderTest node : NODES) {
+      node.post("/topic/delete?topic=grown");
+    }
+  }
+
+  @Test
   void outputCoversAllNodes() throws Exception {
     assertThat(json("topic list --interval=0").findValuesAsText("topic"))
         .containsExactly("away", "orders");

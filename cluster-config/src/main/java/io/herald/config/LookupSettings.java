@@ -50,9 +50,9 @@ public record LookupSettings(
       Setting.of("lookupd-retry-timeout", DURATION, Duration.ofHours(1))
           .within(Duration.ZERO, YEAR)
           .describedAs(
-              "How long a new topic retries if an external nsqlookupd does not return its"
-                  + " channels. Until then, the topic deletes no messages, and new channels start"
-                  + " at the oldest one.");
+              "How long a new topic retries if an external nsqlookupd or another node does not"
+                  + " return its channels. Until then, the topic deletes no messages, and new"
+                  + " channels start at the oldest one.");
 
   public LookupSettings {
     lookupdTcpAddress = List.copyOf(lookupdTcpAddress);

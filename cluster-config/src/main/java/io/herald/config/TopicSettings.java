@@ -9,8 +9,10 @@ import java.util.Optional;
  * The settings of one topic, which can change at runtime. An empty {@code Optional} means that the
  * node's setting applies.
  *
- * @param discovering whether the topic may still lack channels that an nsqlookupd lists. It is
- *     stored with the settings but hidden from users
+ * @param discovering whether the topic may still lack channels or settings that other servers have.
+ *     It is stored with the settings but hidden from users, like the next two
+ * @param holdsDelivery whether the discovery withholds messages from the channels, as a pause does
+ * @param discovered the settings that the discovery must not apply again, separated by spaces
  */
 public record TopicSettings(
     Optional<Duration> retentionAge,
@@ -30,7 +32,9 @@ public record TopicSettings(
     boolean archive,
     Optional<Duration> localRetentionAge,
     Optional<Long> localRetentionBytes,
-    boolean discovering) {
+    boolean discovering,
+    boolean holdsDelivery,
+    String discovered) {
   private static final int ONE_IN_MAX = 1_000_000_000;
   static final Duration AGE_MAX = Duration.ofDays(36_500);
   private static final long BYTES_MAX = 1L << 50;
@@ -150,10 +154,13 @@ public record TopicSettings(
                   + " --local-retention-bytes.");
 
   static final Setting<Boolean> DISCOVERING = Setting.of("discovering", ValueType.SWITCH, false);
+  static final Setting<Boolean> HOLDS_DELIVERY =
+      Setting.of("holds-delivery", ValueType.SWITCH, false);
+  static final Setting<String> DISCOVERED = Setting.of("discovered", ValueType.TEXT, "");
 
   static final List<Setting<?>> ALL =
       Setting.of(TopicSettings.class).stream()
-          .filter(setting -> !setting.equals(DISCOVERING))
+          .filter(setting -> !discovering(false).containsKey(setting.name()))
           .toList();
 
   public static final TopicSettings DEFAULTS = of(Map.of());
@@ -178,12 +185,25 @@ public record TopicSettings(
         ARCHIVE.valueIn(values),
         LOCAL_RETENTION_AGE.findIn(values),
         LOCAL_RETENTION_BYTES.findIn(values),
-        DISCOVERING.valueIn(values));
+        DISCOVERING.valueIn(values),
+        HOLDS_DELIVERY.valueIn(values),
+        DISCOVERED.valueIn(values));
   }
 
   /** The settings change that starts or ends the discovery of channels. */
   public static Map<String, String> discovering(boolean isOn) {
-    return Map.of(DISCOVERING.name(), isOn ? DISCOVERING.write(true) : "");
+    return isOn
+        ? Map.of(DISCOVERING.name(), DISCOVERING.write(true))
+        : Map.of(DISCOVERING.name(), "", HOLDS_DELIVERY.name(), "", DISCOVERED.name(), "");
+  }
+
+  /** The settings change that records the progress of the discovery. */
+  public static Map<String, String> discoveryProgress(boolean holdsDelivery, String discovered) {
+    return Map.of(
+        HOLDS_DELIVERY.name(),
+        holdsDelivery ? HOLDS_DELIVERY.write(true) : "",
+        DISCOVERED.name(),
+        discovered);
   }
 
   /** What happens to a publish above publish-rate or publish-byte-rate. */

@@ -9,8 +9,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The messages at the end of a partition that its channels may not read yet, because the topic is
- * paused or has no channel. The manifest stores where they start. Part of the actor {@link
- * TopicPartition}.
+ * paused, may inherit a pause, or has no channel. The manifest stores where they start. Part of the
+ * actor {@link TopicPartition}.
  */
 final class HeldMessages {
   private static final long NOT_HELD = -1;

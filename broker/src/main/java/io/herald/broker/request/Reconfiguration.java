@@ -5,6 +5,8 @@ import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionRequest.AwaitChannel;
 import io.herald.broker.request.PartitionRequest.ShowExpansion;
 import io.herald.config.ChannelSettings;
+import io.herald.config.TopicSettings;
+import io.herald.lookup.announce.Listing.Value;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -12,6 +14,7 @@ import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -19,7 +22,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A change to a topic's {@link TopicState}. It consists only of events: the topic stores them and
@@ -31,11 +37,15 @@ public interface Reconfiguration extends Change, Retryable {
     return new OpenChannels(Set.of());
   }
 
-  /** Pauses or unpauses a topic. */
+  /** Pauses or unpauses a topic. An unpause also overrides a pause that it may still inherit. */
   record PauseTopic(boolean paused) implements Reconfiguration {
     @Override
     public List<TopicEvent> events(TopicState topic) {
-      return List.of(new TopicEvent.TopicPaused(paused));
+      List<TopicEvent> events = new ArrayList<>(List.of(new TopicEvent.TopicPaused(paused)));
+      if (!paused) {
+        AdoptChannels.progress(topic, List.of(Value.TOPIC_PAUSED), false).ifPresent(events::add);
+      }
+      return events;
     }
   }
 
@@ -168,24 +178,75 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Creates and pauses channels as they are on other servers.
+   * Gives a topic the channels, settings and pauses that it has on other servers. A value applies
+   * only once, and only if the setting is unset, so a retry undoes no change by an operator.
    *
-   * @param channels durable channels, which may exist already
-   * @param paused those of them to pause
+   * @param channels durable channels, which may exist already; the values of others are ignored
+   * @param keepsHold false ends {@link TopicSettings#holdsDelivery}
    */
-  record AdoptChannels(Set<ChannelName> channels, Set<ChannelName> paused, boolean pausesTopic)
+  record AdoptChannels(
+      TopicName name, Set<ChannelName> channels, List<Value> values, boolean keepsHold)
       implements Reconfiguration {
+    private static final Logger LOG = LoggerFactory.getLogger(AdoptChannels.class);
+
     @Override
     public List<TopicEvent> events(TopicState topic) {
       List<TopicEvent> events = new ArrayList<>();
-      if (pausesTopic && !topic.paused()) {
-        events.add(new TopicEvent.TopicPaused(true));
-      }
       channels.stream()
           .filter(channel -> !topic.channels().contains(channel))
           .forEach(channel -> events.add(TopicEvent.ChannelCreated.in(topic, channel, List.of())));
-      paused.forEach(channel -> events.add(PauseChannel.event(channel, true)));
+      TopicState state = after(topic, events);
+      Set<String> seen = discovered(topic);
+      for (Value value : values) {
+        if (value.channel().map(channels::contains).orElse(true) && seen.add(value.key())) {
+          List<TopicEvent> more = adopt(state, value);
+          events.addAll(more);
+          state = after(state, more);
+        }
+      }
+      progress(topic, values, keepsHold).ifPresent(events::add);
       return events;
+    }
+
+    private List<TopicEvent> adopt(TopicState topic, Value value) {
+      if (value.equals(Value.TOPIC_PAUSED)) {
+        return List.of(new TopicEvent.TopicPaused(true));
+      }
+      SettingValues own = value.channel().map(topic.config()::of).orElse(topic.config().topic());
+      try {
+        return own.byName().containsKey(value.name())
+            ? List.of()
+            : new ConfigChange(value.channel(), Map.of(value.name(), value.value())).events(topic);
+      } catch (BrokerException refusal) {
+        LOG.warn(
+            "topic {} cannot inherit a setting from other nodes: {}", name, refusal.getMessage());
+        return List.of();
+      }
+    }
+
+    private static Optional<TopicEvent> progress(
+        TopicState topic, List<Value> values, boolean keepsHold) {
+      Set<String> seen = discovered(topic);
+      boolean hasMore = seen.addAll(values.stream().map(Value::key).toList());
+      boolean isHeld = topic.settings().holdsDelivery();
+      var change =
+          TopicSettings.discoveryProgress(isHeld && keepsHold, String.join(" ", seen).strip());
+      return topic.settings().discovering() && (hasMore || (isHeld && !keepsHold))
+          ? Optional.of(new TopicEvent.TopicConfigured(SettingValues.of(change)))
+          : Optional.empty();
+    }
+
+    private static Set<String> discovered(TopicState topic) {
+      return new TreeSet<>(List.of(topic.settings().discovered().split(" ", -1)));
+    }
+
+    /** The state that results from these events. */
+    public static TopicState after(TopicState topic, List<TopicEvent> events) {
+      TopicState state = topic;
+      for (TopicEvent event : events) {
+        state = state.apply(event);
+      }
+      return state;
     }
 
     @Override

@@ -32,10 +32,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Completes the channels and paused state of a {@link Topic}, its parent, that was created before
- * all nsqlookupds had responded. Until it has finished, the topic has the stored setting {@link
- * TopicSettings#discovering}: partitions delete nothing, and every new durable channel starts at
- * the oldest message. That also covers a channel whose consumer connects before the retry succeeds.
+ * Completes the channels, settings and paused state of a {@link Topic}, its parent, that was
+ * created before all nsqlookupds and independent nodes had responded. Until it has finished, the
+ * topic has the stored setting {@link TopicSettings#discovering}: partitions delete nothing, and
+ * every new durable channel starts at the oldest message. That also covers a channel whose consumer
+ * connects before the retry succeeds. While a silent node is reachable, {@link
+ * TopicSettings#holdsDelivery} stays set too.
  *
  * <p>The setting restarts this actor after a crash or failover. It is removed only after all
  * partitions have confirmed their channels. If only the paused state is missing, there are just a
@@ -75,9 +77,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
   private final KnownChannels known;
   private final long startedNanos = NodeClock.monotonicNanos();
   private final Set<ChannelName> deleted = new HashSet<>();
-
-  /** Each finding is applied once, so that a retry does not undo an operator's unpause. */
-  private Listing adopted;
+  private final Set<ChannelName> logged;
 
   private int retries;
   private boolean hasWarned;
@@ -89,21 +89,20 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
       TopicName name,
       ActorRef<TopicProtocol.Command> topic,
       KnownChannels known,
-      Listing adopted) {
+      Set<ChannelName> existing) {
     super(context);
     this.timers = timers;
     this.name = name;
     this.topic = topic;
     this.known = known;
-    this.adopted = adopted;
+    this.logged = new HashSet<>(existing);
   }
 
   /**
    * Creates the actor.
    *
    * @param first the listing with which the topic has just been created; empty after a restart
-   * @param existing the topic's channels. After a restart, neither they nor the topic are paused,
-   *     because an operator may have unpaused them
+   * @param existing the topic's channels
    */
   static Behavior<Command> create(
       TopicName name,
@@ -111,15 +110,11 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
       KnownChannels known,
       Optional<Listing> first,
       Set<ChannelName> existing) {
-    Listing adopted =
-        first.isPresent()
-            ? Listing.NONE
-            : new Listing(Set.of(), existing, true, Set.of(), Set.of());
     return Behaviors.setup(
         context -> {
           context.getSelf().tell(first.<Command>map(Listed::new).orElse(Step.QUERY));
           return Behaviors.withTimers(
-              timers -> new ChannelDiscovery(context, timers, name, topic, known, adopted));
+              timers -> new ChannelDiscovery(context, timers, name, topic, known, existing));
         });
   }
 
@@ -150,46 +145,22 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
   }
 
   private void onListed(Listing listing) {
-    Set<ChannelName> toPause = unseen(listing.pausedChannels(), adopted.pausedChannels());
-    Set<ChannelName> toCreate = unseen(listing.channels(), adopted.channels());
-    boolean pausesTopic = listing.isPaused() && !adopted.isPaused();
-    if (toCreate.isEmpty() && toPause.isEmpty() && !pausesTopic) {
-      onAdopted(listing, Optional.empty());
-      return;
+    Set<ChannelName> channels = new TreeSet<>(listing.channels());
+    channels.removeAll(deleted);
+    if (logged.addAll(channels)) {
+      LOG.info("topic {}: adopting the channels {} from other servers", name, channels);
     }
-    LOG.info(
-        "topic {}: adopting from nsqlookupd: channels {}, paused channels {}{}",
-        name,
-        toCreate,
-        toPause,
-        pausesTopic ? "; the topic is paused" : "");
-    toCreate.addAll(toPause);
     ActorRef<Command> self = getContext().getSelf();
     ask(
-        new AdoptChannels(toCreate, toPause, pausesTopic),
+        new AdoptChannels(name, channels, listing.values(), listing.holdsDelivery()),
         failure -> self.tell(new Adopted(listing, failure)));
-  }
-
-  private Set<ChannelName> unseen(Set<ChannelName> listed, Set<ChannelName> seen) {
-    Set<ChannelName> unseen = new TreeSet<>(listed);
-    unseen.removeAll(seen);
-    unseen.removeAll(deleted);
-    return unseen;
   }
 
   private void onAdopted(Listing listing, Optional<Throwable> failure) {
     Set<String> problems = new TreeSet<>(listing.problems());
-    if (failure.isPresent()) {
-      problems.add("cannot store the channels: " + failure.get().getMessage());
-    } else {
-      adopted =
-          adopted.and(
-              new Listing(
-                  listing.channels(),
-                  listing.pausedChannels(),
-                  listing.isPaused(),
-                  Set.of(),
-                  Set.of()));
+    failure.ifPresent(it -> problems.add("cannot store the channels: " + it.getMessage()));
+    if (listing.holdsDelivery()) {
+      retries = 0; // consumers are waiting
     }
     boolean isOutOfTime =
         NodeClock.monotonicNanos() - startedNanos >= known.retryTimeout().toNanos();
@@ -231,7 +202,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
     if (!hasWarned) {
       hasWarned = true;
       LOG.warn(
-          "topic {}: its channels may be incomplete ({}). Retrying for up to"
+          "topic {}: its channels and settings may be incomplete ({}). Retrying for up to"
               + " {}; until then, it keeps all messages for channels that are found late",
           name,
           String.join("; ", problems),

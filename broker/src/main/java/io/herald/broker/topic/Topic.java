@@ -47,6 +47,7 @@ import io.herald.broker.request.Change.OpenChannels;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.AdoptChannels;
 import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.TopicRequest;
@@ -77,7 +78,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -571,11 +571,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   }
 
   private void createTopic(TopicSpec spec, Listing listing) {
-    Set<ChannelName> channels = new TreeSet<>(listing.channels());
-    channels.addAll(listing.pausedChannels());
-    long partitions = name.isEphemeral() ? 1 : spec.partitions();
+    List<TopicEvent> events = NewTopic.events(name, spec, listing, NodeClock.millis());
+    long partitions = AdoptChannels.after(TopicState.NONE, events).spec().indexes().length;
     Map<ChannelName, Long> added = new HashMap<>();
-    channels.forEach(channel -> added.put(channel, partitions));
+    listing.channels().forEach(channel -> added.put(channel, partitions));
     String full = mayUseReserve ? null : shared.reserve().refusal(TopicOrPartition.of(name));
     String refusal = full == null ? shared.heap().refusal(name, partitions, added) : full;
     if (refusal != null) {
@@ -583,17 +582,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       phase = Phase.GONE;
       return;
     }
-    List<TopicEvent> events = new ArrayList<>();
-    events.add(
-        new TopicEvent.TopicCreated(
-            NodeClock.millis(), name.isEphemeral() ? new TopicSpec(1, spec.isOrdered()) : spec));
-    channels.stream().map(TopicEvent.ChannelCreated::new).forEach(events::add);
-    if (listing.isPaused()) {
-      events.add(new TopicEvent.TopicPaused(true));
-    }
-    listing.pausedChannels().forEach(channel -> events.add(PauseChannel.event(channel, true)));
     if (!listing.isComplete()) {
-      events.add(new TopicEvent.TopicConfigured(SettingValues.of(TopicSettings.discovering(true))));
       firstListing = Optional.of(listing);
     }
     kept.persist(

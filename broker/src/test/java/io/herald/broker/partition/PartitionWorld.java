@@ -96,6 +96,7 @@ public final class PartitionWorld implements AutoCloseable {
   private ActorRef<TopicProtocol.Command> toTopic; // the probe, without reports
   private volatile Set<ChannelName> absent = Set.of();
   private TopicListener listener = new TopicListener() {};
+  private KnownChannels known = anyTopic -> CompletableFuture.completedFuture(Listing.NONE);
   private long lastToken;
   private boolean isOrdered;
 
@@ -219,7 +220,7 @@ public final class PartitionWorld implements AutoCloseable {
             },
             NodeArchive.none(new ArchiveStats()),
             listener,
-            anyTopic -> CompletableFuture.completedFuture(Listing.NONE),
+            known,
             loops(kit.system().settings().config()),
             () -> 0);
     this.publisher = kit.createTestProbe();
@@ -252,6 +253,12 @@ public final class PartitionWorld implements AutoCloseable {
   /** Gives the node a lookup registry, effective from the next start. */
   public void listener(TopicListener registry) {
     listener = registry;
+    replace(shared.archive(), shared.restoredMillis());
+  }
+
+  /** Gives the node other servers to inherit from, effective from the next start. */
+  public void inheritFrom(KnownChannels others) {
+    known = others;
     replace(shared.archive(), shared.restoredMillis());
   }
 
@@ -292,7 +299,7 @@ public final class PartitionWorld implements AutoCloseable {
             shared.history(),
             archive,
             listener,
-            shared.knownChannels(),
+            known,
             shared.loops(),
             restoredMillis);
   }

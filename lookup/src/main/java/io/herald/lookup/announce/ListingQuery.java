@@ -21,6 +21,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -148,13 +149,17 @@ final class ListingQuery {
   private Listing paused(JsonNode stats) {
     for (JsonNode each : stats.path("topics")) {
       if (each.path("topic_name").asText().equals(topic.value())) {
-        Set<ChannelName> paused = new HashSet<>();
+        List<Listing.Value> pauses = new ArrayList<>();
         for (JsonNode channel : each.path("channels")) {
           if (channel.path("paused").asBoolean()) {
-            durable(channel.path("channel_name")).ifPresent(paused::add);
+            durable(channel.path("channel_name"))
+                .ifPresent(name -> pauses.add(Listing.Value.paused(Optional.of(name))));
           }
         }
-        return new Listing(paused, paused, each.path("paused").asBoolean(), Set.of(), Set.of());
+        if (each.path("paused").asBoolean()) {
+          pauses.add(Listing.Value.TOPIC_PAUSED);
+        }
+        return Listing.ofValues(pauses);
       }
     }
     return Listing.NONE;

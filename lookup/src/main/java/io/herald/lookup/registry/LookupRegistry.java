@@ -454,6 +454,11 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
     return view().channelsElsewhere(topic);
   }
 
+  /** The Akka addresses of the other independent nodes that have the topic, reachable or not. */
+  public List<String> otherNodesWith(TopicName topic) {
+    return isStoreShared() ? List.of() : view().otherNodesWith(topic);
+  }
+
   @Override
   public List<NodeResponse> nodes() {
     return view().nodes(NodeClock.instant());

@@ -259,6 +259,14 @@ public final class RegistryView {
         .collect(Collectors.toUnmodifiableSet());
   }
 
+  List<String> otherNodesWith(TopicName topic) {
+    return producersOf(topic.value(), TopicRows.TOPIC).keySet().stream()
+        .filter(id -> id.isBroker() && !id.owner().equals(nodes.self()))
+        .map(id -> id.owner().address())
+        .sorted()
+        .toList();
+  }
+
   private boolean isElsewhere(Registration registration, TopicRows rows) {
     ProducerId own = ProducerId.broker(nodes.self());
     String row = registration.channel();
