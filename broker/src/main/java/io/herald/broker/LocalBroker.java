@@ -216,7 +216,7 @@ public final class LocalBroker implements Broker {
     this.loopPublisher =
         Publisher.onLoop(system, directory, stats.traffic(), topicRequests::change);
     startSampling();
-    if (shared.archive().isConfigured()) {
+    if (shared.archive().isConfigured() || store.parts().isPresent()) {
       sweepLater(new Tombstones(shared.archive(), store.purge()));
     }
   }
@@ -275,6 +275,9 @@ public final class LocalBroker implements Broker {
    * may be incomplete.
    */
   private CompletionStage<List<String>> ledPartitionIds() {
+    if (!shards.unavailableShards().isEmpty()) { // their recovery may need the tombstones
+      return CompletableFuture.completedStage(List.of());
+    }
     return store
         .localIds()
         .currentPersistenceIds()

@@ -1,12 +1,18 @@
 package io.herald.broker.archive;
 
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.mapping;
+import static java.util.stream.Collectors.toSet;
+
 import akka.Done;
 import io.herald.persistence.fencing.OwnedEvents;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.protocol.name.TopicName;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -15,11 +21,14 @@ import java.util.concurrent.CompletionStage;
  * Deletes the objects of deleted partitions, so that deleting a topic does not depend on the
  * archive. Such a partition leaves a tombstone in the store. A missing manifest would not be proof
  * enough: it may be damaged, or on other nodes.
+ *
+ * <p>With the replicated store, each partition of a topic that has several also leaves one. It
+ * proves the deletion of the whole incarnation to a Raft group that has lost it in a recovery.
  */
 public final class Tombstones {
   private final NodeArchive archive;
   private final PersistenceIdPurge purge;
-  private Set<PartitionId> emptied = Set.of(); // by the previous sweep
+  private Set<String> seen = Set.of(); // by the previous sweep
 
   public Tombstones(NodeArchive archive, PersistenceIdPurge purge) {
     this.archive = archive;
@@ -32,42 +41,55 @@ public final class Tombstones {
     String tombstone = id.tombstonePersistenceId();
     return purge
         .purge(tombstone)
-        .thenCompose(done -> writer.write(tombstone, 1, OwnedEvents.NoOpEvent.INSTANCE))
-        .thenCompose(
-            done ->
-                writer
-                    .sync()); // a power loss must not bring back the partition without its objects
+        .thenCompose(done -> writer.write(tombstone, 1, OwnedEvents.NoOpEvent.INSTANCE));
+  }
+
+  /** The incarnations of each topic that have a tombstone among these persistence IDs. */
+  public static Map<TopicName, Set<Long>> incarnations(List<String> persistenceIds) {
+    return persistenceIds.stream()
+        .filter(PartitionId::isTombstone)
+        .map(PartitionId::of)
+        .collect(groupingBy(PartitionId::topic, mapping(PartitionId::incarnation, toSet())));
   }
 
   /** Deletes all of this owner's objects for a partition that has a tombstone. */
   public static CompletionStage<Done> deleteObjects(NodeArchive archive, PartitionId id) {
+    if (!archive.isConfigured()) {
+      return CompletableFuture.completedStage(Done.getInstance());
+    }
     return archive
         .list(id, Set.of(archive.owner()))
         .thenCompose(listed -> archive.delete(id, List.copyOf(listed.keySet())));
   }
 
   /**
-   * Deletes the objects of all partitions that have a tombstone. A tombstone is removed by its
-   * second sweep, because an upload may have been in progress during the first. Calls must not
-   * overlap.
+   * Deletes the objects of all partitions that have a tombstone and no manifest. A tombstone is
+   * removed by its second sweep, because an upload may have been in progress during the first.
+   * Calls must not overlap.
    *
    * @param persistenceIds the tombstones to sweep, and all manifests of their shards
    * @return fails if the archive does
    */
   public CompletionStage<Done> sweep(List<String> persistenceIds) {
     Set<String> all = new HashSet<>(persistenceIds);
-    Set<PartitionId> before = emptied;
-    Set<PartitionId> now = new HashSet<>();
-    emptied = now;
+    Set<String> before = seen;
+    Set<String> now = new HashSet<>();
+    seen = now;
     CompletionStage<Done> swept = CompletableFuture.completedStage(Done.getInstance());
     for (String each : persistenceIds) {
       PartitionId id = PartitionId.isTombstone(each) ? PartitionId.of(each) : null;
-      if (id != null && !all.contains(id.manifestPersistenceId())) {
+      if (id != null && all.contains(id.manifestPersistenceId())) {
+        String manifest = id.manifestPersistenceId(); // the count restarts once it is purged
+        swept =
+            swept
+                .thenRun(() -> now.add(manifest))
+                .thenCompose(done -> removeIf(before.contains(manifest), each));
+      } else if (id != null) {
         swept =
             swept
                 .thenCompose(done -> deleteObjects(archive, id))
-                .thenRun(() -> now.add(id))
-                .thenCompose(done -> removeIf(before.contains(id), each));
+                .thenRun(() -> now.add(each))
+                .thenCompose(done -> removeIf(before.contains(each), each));
       }
     }
     return swept;

@@ -43,6 +43,7 @@ import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.retry.Backoff;
@@ -55,6 +56,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
@@ -109,6 +111,7 @@ final class PartitionLog {
   final TopicOrPartition key;
   final Ownership ownership;
   private final long topicRecoveredMillis;
+  private final boolean mayHaveStaleTombstone;
   private final boolean isEphemeral;
 
   /** Whether other nodes can write to the store. */
@@ -171,7 +174,7 @@ final class PartitionLog {
       TopicContext shared,
       PartitionId id,
       Ownership ownership,
-      long topicRecoveredMillis,
+      TopicState topic,
       DedupWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
     this.keyWindow = keyWindow;
@@ -181,12 +184,13 @@ final class PartitionLog {
     this.id = id;
     this.key = TopicOrPartition.of(id.topic(), id.index());
     this.ownership = ownership;
-    this.topicRecoveredMillis = topicRecoveredMillis;
+    this.topicRecoveredMillis = topic.recoveredMillis();
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
     this.reserve = shared.reserve();
     this.writer = isEphemeral ? null : shared.eventWriter().orElse(null);
+    this.mayHaveStaleTombstone = writer != null && topic.isLive() && hasSiblings(topic);
     this.isOpenSegmentOurs = writer != null;
     this.cache = new TailCache(shared.cacheBudget().of(id.topic()), messagesMax, isEphemeral);
     ActorRef<EventKeeper.Command<ManifestEvent>> keeper =
@@ -278,6 +282,11 @@ final class PartitionLog {
 
   private void openSegment() {
     ManifestState state = manifest.state();
+    if (mayHaveStaleTombstone && ((isShared && !state.exists()) || isRestoring())) {
+      // A backup during a deletion, or a repeated incarnation, can leave a tombstone beside a live
+      // partition. A recovery would then delete the topic.
+      cleaner.purge(List.of(id.tombstonePersistenceId()), () -> {});
+    }
     if (state.openSegment() != null) {
       startSegment();
       return;
@@ -928,7 +937,7 @@ final class PartitionLog {
   }
 
   /** Deletes all data: segments, the given cursors, and finally the manifest that lists them. */
-  void purge(List<String> cursors, ActorRef<Done> replyTo) {
+  void purge(TopicState topic, List<String> cursors, ActorRef<Done> replyTo) {
     cache.clear();
     isDown = true;
     segmentId = null;
@@ -941,11 +950,19 @@ final class PartitionLog {
     List<String> listed = new ArrayList<>(cursors);
     Stream.concat(manifest.state().segments().stream(), manifest.state().replaced().stream())
         .forEach(each -> listed.add(id.segmentPersistenceId(each.number())));
-    cleaner.purge(listed, () -> purgeManifest(replyTo));
+    if (isShared && writer != null && hasSiblings(topic)) { // their groups may lose the deletion
+      writeTombstone(() -> cleaner.purge(listed, () -> purgeManifest(true, replyTo)));
+    } else {
+      cleaner.purge(listed, () -> purgeManifest(false, replyTo));
+    }
+  }
+
+  private static boolean hasSiblings(TopicState topic) {
+    return topic.spec().indexes().length > 1;
   }
 
   /** The objects in the archive are deleted afterwards, so that an outage delays nothing. */
-  private void purgeManifest(ActorRef<Done> replyTo) {
+  private void purgeManifest(boolean hasTombstone, ActorRef<Done> replyTo) {
     List<String> own = List.of(id.manifestPersistenceId());
     Runnable reply = () -> replyTo.tell(Done.getInstance());
     boolean mayHaveObjects =
@@ -954,19 +971,31 @@ final class PartitionLog {
             : manifest.state().segments().stream().anyMatch(Segment::isArchived);
     if (writer == null || !mayHaveObjects) {
       cleaner.purge(own, reply);
-      return;
+    } else if (!hasTombstone) {
+      writeTombstone(() -> purgeManifest(true, replyTo));
+    } else {
+      untilStored(
+          writer::sync, // a power loss must not bring back the partition without its objects
+          () -> {
+            var unused = Tombstones.deleteObjects(shared.archive(), id); // a sweep repeats this
+            cleaner.purge(own, reply);
+          });
     }
+  }
+
+  private void writeTombstone(Runnable next) {
+    untilStored(() -> Tombstones.write(id, writer, shared.purge()), next);
+  }
+
+  private void untilStored(Supplier<CompletionStage<Done>> step, Runnable next) {
     when(
-        Tombstones.write(id, writer, shared.purge()),
+        step.get(),
         (done, failure) -> {
-          if (failure != null) {
-            cleaner.retry(id.tombstonePersistenceId(), failure, () -> purgeManifest(replyTo));
-            return;
+          if (failure == null) {
+            next.run();
+          } else {
+            cleaner.retry(id.tombstonePersistenceId(), failure, () -> untilStored(step, next));
           }
-          if (shared.archive().isConfigured()) { // after a failure, a sweep repeats this
-            var unused = Tombstones.deleteObjects(shared.archive(), id);
-          }
-          cleaner.purge(own, reply);
         });
   }
 }

@@ -218,9 +218,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.appends = new AppendQueue(id.index(), shared.store().batchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
         EventKeeper.replies(context, ManifestReplied::new);
-    this.log =
-        new PartitionLog(
-            context, shared, id, ownership, state.recoveredMillis(), keys, manifestReplies);
+    this.log = new PartitionLog(context, shared, id, ownership, state, keys, manifestReplies);
     this.channels = new PartitionChannels(log, topic, state);
     HistoryReader history =
         new HistoryReader(
@@ -654,7 +652,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         && log.isIdle()
         && !log.isManifestWriting()
         && channels.areStopped()) {
-      log.purge(channels.persistenceIds(), replyWhenEnded);
+      log.purge(channels.state(), channels.persistenceIds(), replyWhenEnded);
       replyWhenEnded = null;
     }
   }

@@ -1,10 +1,15 @@
 package io.herald.broker.shard;
 
+import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.javadsl.Sink;
+import io.herald.broker.api.TopicProtocol.Describe;
+import io.herald.broker.api.TopicProtocol.Described;
+import io.herald.broker.api.TopicProtocol.Description;
+import io.herald.broker.archive.Tombstones;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.OrderingRules;
@@ -19,6 +24,7 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.protocol.retry.Backoff;
 import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.Comparator;
@@ -47,11 +53,16 @@ import org.slf4j.LoggerFactory;
  * <p>The shard may have lost a topic's newest changes, or the whole topic, while its partitions in
  * other shards have not. Converging on that state would delete their channels and abandon their
  * messages. Before it opens, such a topic therefore takes over what its partitions have, once.
+ *
+ * <p>The shard may also have lost its part of a deletion, which the {@link Tombstones} of other
+ * partitions prove. A topic then resumes its deletion, and a partition that its topic no longer has
+ * is purged here.
  */
 final class RecoveredShard {
   private static final Logger LOG = LoggerFactory.getLogger(RecoveredShard.class);
   private static final Duration INSPECT_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration LIST_RETRY_DELAY = Duration.ofSeconds(2);
+  private static final Backoff PURGE_AGAIN = new Backoff(LIST_RETRY_DELAY, Duration.ofMinutes(1));
 
   private final ActorSystem<?> system;
   private final TopicContext shared;
@@ -61,14 +72,17 @@ final class RecoveredShard {
   private final Supplier<Set<Integer>> unavailableShards;
   private volatile CompletableFuture<Inventory> inventory = new CompletableFuture<>();
   private volatile Runnable listing;
+  private volatile boolean isStopped;
 
   /**
    * What the store and the lookup registry had of the shard's topics after the election.
    *
+   * @param deleted the incarnations that have a tombstone
    * @param omitted the shards that were unavailable, so their partitions may be missing
    */
   private record Inventory(
       Map<TopicName, List<PartitionId>> partitions,
+      Map<TopicName, Set<Long>> deleted,
       Map<TopicName, TopicSpec> announced,
       Set<Integer> omitted) {}
 
@@ -93,15 +107,27 @@ final class RecoveredShard {
    */
   void start(
       CurrentPersistenceIdsQuery store,
+      Predicate<TopicOrPartition> isInShard,
+      Consumer<Set<TopicName>> missing) {
+    listing = () -> list(store, topic -> isInShard.test(TopicOrPartition.of(topic)), missing);
+    listing.run();
+    purgeLeftovers(store, isInShard, 0);
+  }
+
+  private void list(
+      CurrentPersistenceIdsQuery store,
       Predicate<TopicName> isInShard,
       Consumer<Set<TopicName>> missing) {
-    listing = () -> start(store, isInShard, missing);
     CompletableFuture<Inventory> result = inventory;
     Set<Integer> before = unavailableShards.get();
     var unused =
         store
             .currentPersistenceIds()
-            .filter(id -> TopicState.isTopic(id) || PartitionId.isManifest(id))
+            .filter(
+                id ->
+                    TopicState.isTopic(id)
+                        || PartitionId.isManifest(id)
+                        || PartitionId.isTombstone(id))
             .filter(id -> isInShard.test(new TopicName(TopicOrPartition.of(id).topic())))
             .runWith(Sink.seq(), system)
             .thenAccept(ids -> missing.accept(listed(ids, isInShard, before)))
@@ -135,14 +161,76 @@ final class RecoveredShard {
             .collect(Collectors.groupingBy(PartitionId::topic));
     Map<TopicName, TopicSpec> announced = new HashMap<>(shared.listener().announcedTopics());
     announced.keySet().removeIf(isInShard.negate());
-    inventory.complete(new Inventory(partitions, announced, omitted));
+    inventory.complete(new Inventory(partitions, Tombstones.incarnations(ids), announced, omitted));
     Set<TopicName> missing = new HashSet<>(partitions.keySet());
     missing.addAll(announced.keySet());
     ids.stream().filter(TopicState::isTopic).map(TopicState::topicName).forEach(missing::remove);
     return missing;
   }
 
+  /**
+   * Purges the shard's partitions of deleted incarnations. Repeats until it has seen all shards.
+   */
+  private void purgeLeftovers(
+      CurrentPersistenceIdsQuery store, Predicate<TopicOrPartition> isInShard, int retries) {
+    boolean wasComplete = unavailableShards.get().isEmpty();
+    Runnable again = () -> purgeLeftovers(store, isInShard, retries + 1);
+    var unused =
+        store
+            .currentPersistenceIds()
+            .runWith(Sink.seq(), system)
+            .thenCompose(ids -> purgeListed(ids, isInShard))
+            .whenComplete(
+                (done, failure) -> {
+                  boolean isDone =
+                      failure == null && wasComplete && unavailableShards.get().isEmpty();
+                  if (!isDone && !isStopped) {
+                    system
+                        .scheduler()
+                        .scheduleOnce(PURGE_AGAIN.delay(retries), again, system.executionContext());
+                  }
+                });
+  }
+
+  private CompletionStage<Void> purgeListed(
+      List<String> ids, Predicate<TopicOrPartition> isInShard) {
+    Map<TopicName, Set<Long>> deleted = Tombstones.incarnations(ids);
+    return CompletableFuture.allOf(
+        ids.stream()
+            .filter(id -> PartitionId.isManifest(id) && isInShard.test(TopicOrPartition.of(id)))
+            .map(PartitionId::of)
+            .filter(id -> deleted.getOrDefault(id.topic(), Set.of()).contains(id.incarnation()))
+            .map(id -> describe(id).thenCompose(topic -> purge(id, topic, ids)))
+            .map(CompletionStage::toCompletableFuture)
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  private CompletionStage<Description> describe(PartitionId id) {
+    var topic = TopicOrPartition.of(id.topic());
+    return AskPattern.ask(
+        host,
+        replyTo -> new ShardHost.Envelope(topic, new Describe(id.index(), replyTo), 0),
+        INSPECT_TIMEOUT,
+        system.scheduler());
+  }
+
+  /** Writes a tombstone for the archive first, and purges the manifest last. */
+  private CompletionStage<Done> purge(PartitionId id, Description topic, List<String> ids) {
+    if (isStopped
+        || (topic instanceof Described now && now.topic().incarnation() == id.incarnation())) {
+      return CompletableFuture.failedStage(new CancellationException(id + " may be running"));
+    }
+    var purged = Tombstones.write(id, shared.eventWriter().orElseThrow(), shared.purge());
+    for (String log : ids) {
+      if (id.owns(log) && !PartitionId.isManifest(log) && !PartitionId.isTombstone(log)) {
+        purged = purged.thenCompose(done -> shared.purge().purge(log));
+      }
+    }
+    return purged.thenCompose(done -> shared.purge().purge(id.manifestPersistenceId()));
+  }
+
   synchronized void stop() {
+    isStopped = true;
     inventory.cancel(false);
     inventory = CompletableFuture.failedFuture(new CancellationException());
   }
@@ -170,6 +258,7 @@ final class RecoveredShard {
           }
           Map<PartitionId, Inspected> found = new ConcurrentHashMap<>();
           List<PartitionId> listed = known.partitions().getOrDefault(topic, List.of());
+          Set<Long> deleted = known.deleted().getOrDefault(topic, Set.of());
           return CompletableFuture.allOf(
                   candidates(topic, stored, listed, announced).stream()
                       .map(
@@ -178,8 +267,8 @@ final class RecoveredShard {
                                   .thenAccept(reply -> found.put(id, reply))
                                   .toCompletableFuture())
                       .toArray(CompletableFuture<?>[]::new))
-              .thenApply(
-                  all -> logged(topic, stored, merge(stored, found, announced, recoveredMillis)));
+              .thenApply(all -> merge(stored, found, deleted, announced, recoveredMillis))
+              .thenApply(merged -> logged(topic, stored, merged));
         });
   }
 
@@ -214,7 +303,10 @@ final class RecoveredShard {
   }
 
   private static TopicState logged(TopicName topic, TopicState stored, TopicState merged) {
-    if (hasLostChanges(stored, merged)) {
+    if (!merged.isLive() && !merged.equals(stored)) {
+      LOG.warn(
+          "topic {}: the recovery of its Raft group has lost its deletion; resuming it", topic);
+    } else if (hasLostChanges(stored, merged)) {
       LOG.warn(
           "topic {}: the recovery of its Raft group has lost changes, so it was rebuilt from its"
               + " partitions. Check its settings and those of its channels",
@@ -232,20 +324,29 @@ final class RecoveredShard {
   /**
    * The newest known state of a topic, with every partition and channel that may hold messages.
    *
+   * @param deleted the incarnations that have a tombstone; any other takes precedence over them
    * @param announced the partitions in the lookup registry, which include those that were lost
-   * @return {@code stored} if the topic does not exist
+   * @return {@code stored} if the topic does not exist, or has stored its deletion
    */
   static TopicState merge(
       TopicState stored,
       Map<PartitionId, Inspected> replies,
+      Set<Long> deleted,
       TopicSpec announced,
       long recoveredMillis) {
     Map<PartitionId, Inspected> found = new HashMap<>(replies);
     found.values().removeIf(reply -> !reply.exists());
     long incarnation =
-        found.keySet().stream()
-            .mapToLong(PartitionId::incarnation)
-            .reduce(stored.incarnation(), Math::max);
+        Stream.concat(
+                Stream.of(stored.incarnation()),
+                found.keySet().stream().map(PartitionId::incarnation))
+            .max(
+                Comparator.comparing((Long each) -> each != 0 && !deleted.contains(each))
+                    .thenComparingLong(each -> each))
+            .orElseThrow();
+    if (!stored.isLive() && stored.incarnation() == incarnation) {
+      return stored;
+    }
     found.keySet().removeIf(id -> id.incarnation() != incarnation);
     TopicState newest =
         Stream.concat(Stream.of(stored), found.values().stream().map(Inspected::topic))
@@ -255,9 +356,14 @@ final class RecoveredShard {
                 () ->
                     TopicState.NONE.apply(
                         new TopicEvent.TopicCreated(incarnation, announced.orDefault(1))));
-    if (!newest.isLive()) {
-      return stored;
-    }
+    TopicState merged =
+        newest.isLive() && !deleted.contains(incarnation)
+            ? withChannels(newest, found)
+            : newest.apply(TopicEvent.TopicDeleted.INSTANCE);
+    return merged.recoveredAt(recoveredMillis, specOf(merged, found.keySet(), announced));
+  }
+
+  private static TopicState withChannels(TopicState newest, Map<PartitionId, Inspected> found) {
     Set<ChannelName> channels = new HashSet<>();
     found.values().stream()
         .filter(each -> each.revision() == 0 || each.revision() > newest.revision())
@@ -266,7 +372,7 @@ final class RecoveredShard {
     for (ChannelName channel : channels) {
       merged = merged.apply(new TopicEvent.ChannelCreated(channel));
     }
-    return merged.recoveredAt(recoveredMillis, specOf(merged, found.keySet(), announced));
+    return merged;
   }
 
   private static TopicSpec specOf(TopicState topic, Set<PartitionId> found, TopicSpec announced) {

@@ -3,6 +3,7 @@ package io.herald.broker.shard;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
+import io.herald.broker.archive.Tombstones;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.shard.PartitionEntity.Inspected;
 import io.herald.cluster.runtime.NodeClock;
@@ -60,16 +61,18 @@ public record RecoveredStore(ActorSystem<?> system, Consumer<String> damage) {
         }
       }
     }
+    Map<TopicName, Set<Long>> deleted = Tombstones.incarnations(ids);
     List<TopicName> changed = new ArrayList<>();
     for (var topic : topics.entrySet()) {
-      if (rebuild(topic.getKey(), topic.getValue())) {
+      if (rebuild(
+          topic.getKey(), topic.getValue(), deleted.getOrDefault(topic.getKey(), Set.of()))) {
         changed.add(topic.getKey());
       }
     }
     return changed;
   }
 
-  private boolean rebuild(TopicName name, Map<PartitionId, Inspected> partitions)
+  private boolean rebuild(TopicName name, Map<PartitionId, Inspected> partitions, Set<Long> deleted)
       throws IOException, InterruptedException {
     String id = TopicState.persistenceId(name);
     try (var topic = new Log<>(this, id, TopicState.NONE, TopicState::apply)) {
@@ -78,11 +81,12 @@ public record RecoveredStore(ActorSystem<?> system, Consumer<String> damage) {
         return false;
       }
       TopicState merged =
-          RecoveredShard.merge(stored.get(), partitions, TopicSpec.UNSPECIFIED, NodeClock.millis());
+          RecoveredShard.merge(
+              stored.get(), partitions, deleted, TopicSpec.UNSPECIFIED, NodeClock.millis());
       if (!merged.equals(stored.get())) {
         topic.write(new TopicEvent.TopicRecovered(merged));
       }
-      return RecoveredShard.hasLostChanges(stored.get(), merged);
+      return merged.isLive() && RecoveredShard.hasLostChanges(stored.get(), merged);
     }
   }
 

@@ -299,6 +299,13 @@ public final class Shards implements Topics.Router {
     return leadership.unavailableReason(shard);
   }
 
+  public Set<Integer> unavailableShards() {
+    return IntStream.range(0, leadership.shards())
+        .filter(shard -> unavailableReason(shard).isPresent())
+        .boxed()
+        .collect(Collectors.toSet());
+  }
+
   /** Whether an actor is on a node that is known not to lead its shard anymore. */
   boolean isDeposed(int shard, ActorRef<?> actor) {
     Optional<Endpoint> leader = leadership.leader(shard).map(Leadership.Leader::node);
@@ -329,7 +336,7 @@ public final class Shards implements Topics.Router {
         recovered.put(
             shard,
             new RecoveredShard(
-                system, shared, host, this::unavailableShards, ownership.recoveredMillis()));
+                system, shared, host, Shards.this::unavailableShards, ownership.recoveredMillis()));
       }
       host.tell(new ShardHost.Elected(shard, ownership));
       loader.tell(new TopicLoader.Leads(shard, true));
@@ -338,16 +345,9 @@ public final class Shards implements Topics.Router {
             .get(shard)
             .start(
                 store,
-                topic -> shardOf(TopicOrPartition.of(topic)) == shard,
+                key -> shardOf(key) == shard,
                 topics -> loader.tell(new TopicLoader.Missing(topics)));
       }
-    }
-
-    private Set<Integer> unavailableShards() {
-      return IntStream.range(0, leadership.shards())
-          .filter(shard -> unavailableReason(shard).isPresent())
-          .boxed()
-          .collect(Collectors.toSet());
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -64,7 +65,7 @@ class PartitionLogTest {
         world.shared,
         world.id,
         SoleLeader.INSTANCE,
-        0,
+        TopicState.NONE,
         new DedupWindow(0, 0, age -> true),
         EventKeeper.replies(context, ManifestReplied::new));
   }

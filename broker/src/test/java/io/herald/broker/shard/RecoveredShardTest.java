@@ -67,6 +67,30 @@ class RecoveredShardTest {
   }
 
   @Test
+  void aLostDeletionIsTakenFromATombstoneOrARunningPartition() {
+    TopicState deleted = STORED.apply(TopicEvent.TopicDeleted.INSTANCE);
+    for (TopicState stored : List.of(STORED, TopicState.NONE)) {
+      var running = new Inspected(true, deleted, Set.of(), deleted.revision());
+      for (TopicState merged :
+          List.of(withTombstone(7, stored, id(7, 3)), merge(stored, 7, 3, running))) {
+        assertThat(merged.phase()).isEqualTo(TopicState.Phase.DELETED);
+        assertThat(merged.incarnation()).isEqualTo(7);
+        assertThat(merged.partitions()).isEqualTo(4);
+      }
+    }
+  }
+
+  @Test
+  void aTombstoneAffectsNoOtherIncarnationEvenIfTheClockHasSteppedBack() {
+    for (long other : List.of(6L, 8L)) {
+      assertThat(withTombstone(other, STORED, id(other, 1)))
+          .matches(topic -> topic.isLive() && topic.incarnation() == 7);
+      assertThat(withTombstone(7, STORED, id(other, 1)))
+          .matches(topic -> topic.isLive() && topic.incarnation() == other);
+    }
+  }
+
+  @Test
   void theNewestIncarnationPrevails() {
     assertThat(merge(STORED, 6, 1, manifest(9)).channels()).containsExactly(A);
     TopicState recreated = merge(STORED, 8, 1, manifest(2));
@@ -79,10 +103,10 @@ class RecoveredShardTest {
     var announced = new TopicSpec(4, true);
     assertThat(
             RecoveredShard.merge(
-                    TopicState.NONE, Map.of(id(7, 1), manifest(2)), announced, RECOVERED)
+                    TopicState.NONE, Map.of(id(7, 1), manifest(2)), Set.of(), announced, RECOVERED)
                 .spec())
         .isEqualTo(announced);
-    assertThat(RecoveredShard.merge(TopicState.NONE, Map.of(), announced, RECOVERED))
+    assertThat(RecoveredShard.merge(TopicState.NONE, Map.of(), Set.of(), announced, RECOVERED))
         .isEqualTo(TopicState.NONE);
   }
 
@@ -140,6 +164,11 @@ class RecoveredShardTest {
     }
   }
 
+  private static TopicState withTombstone(long deleted, TopicState stored, PartitionId found) {
+    return RecoveredShard.merge(
+        stored, Map.of(found, manifest(2)), Set.of(deleted), TopicSpec.UNSPECIFIED, RECOVERED);
+  }
+
   private static Inspected manifest(long revision) {
     return new Inspected(true, TopicState.NONE, Set.of(B), revision);
   }
@@ -150,6 +179,6 @@ class RecoveredShardTest {
 
   private static TopicState merge(TopicState stored, long incarnation, int index, Inspected reply) {
     return RecoveredShard.merge(
-        stored, Map.of(id(incarnation, index), reply), TopicSpec.UNSPECIFIED, RECOVERED);
+        stored, Map.of(id(incarnation, index), reply), Set.of(), TopicSpec.UNSPECIFIED, RECOVERED);
   }
 }

@@ -27,6 +27,7 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
+import io.herald.broker.archive.Tombstones;
 import io.herald.broker.capacity.DiskKeeper;
 import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.capacity.TopicHeap;
@@ -75,6 +76,8 @@ import io.herald.lookup.announce.Listing;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EventWriter;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -103,10 +106,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -123,6 +129,10 @@ class ShardedTopicsTest {
 
   private static final String NO_QUORUM = "its group has no quorum";
 
+  /** Tags the tests whose partitions act as they do on the replicated store. */
+  private static final String REPLICATED = "replicated";
+
+  private volatile int shardWithoutPurges = -1;
   @TempDir private Path directory;
   private ActorTestKit kit;
   private TopicContext shared;
@@ -135,7 +145,8 @@ class ShardedTopicsTest {
   private volatile Optional<String> storeTrouble = Optional.empty();
 
   @BeforeEach
-  void start() {
+  void start(TestInfo test) {
+    boolean isReplicated = test.getTags().contains(REPLICATED);
     Config config =
         ConfigFactory.parseString(
                 "akka { actor.testkit.typed.system-shutdown-default = 60s, loglevel = WARNING,"
@@ -151,13 +162,16 @@ class ShardedTopicsTest {
             "herald.persistence.embedded-journal",
             "herald.persistence.embedded-snapshot-store",
             EmbeddedReadJournal.IDENTIFIER);
-    Settings settings = Settings.defaults();
+    Settings settings =
+        isReplicated
+            ? Settings.ofFlags("--store=replicated", "--cluster-seed=127.0.0.1:4550")
+            : Settings.defaults();
     shared =
         new TopicContext(
             () -> settings,
             plugins,
-            Optional.empty(),
-            EmbeddedStore.of(kit.system()),
+            Optional.of(EventWriter.of(kit.system())).filter(any -> isReplicated),
+            this::purge,
             new TopicDirectory(),
             new BrokerStats(Instant.EPOCH, 10_000),
             new TopicHeap(
@@ -688,6 +702,90 @@ class ShardedTopicsTest {
     }
     assertThat(ids.get(1)).isGreaterThan(ids.get(0) + 1000);
     assertThat(ids.get(2)).isEqualTo(ids.get(1) + 1);
+  }
+
+  @Test
+  @Tag(REPLICATED)
+  void aTopicResumesTheDeletionThatARecoveryHasLost() {
+    TopicState before = deleteAndLose(0);
+    String log = TopicState.persistenceId(ORDERS);
+    assertThat(purge(log)).succeedsWithin(TIMEOUT);
+    assertThat(
+            shared.eventWriter().orElseThrow().write(log, 1, new TopicEvent.TopicRecovered(before)))
+        .succeedsWithin(TIMEOUT);
+
+    leadership.elect(0, before.incarnation() + 1);
+
+    Await.until("only tombstones remain", () -> logs().allMatch(PartitionId::isTombstone));
+    expectReason(answer(new ShowConfig()), Reason.TOPIC_NOT_FOUND);
+    var tombstones = new Tombstones(shared.archive(), shared.purge());
+    for (int remaining : List.of(2, 0)) {
+      assertThat(tombstones.sweep(logs().toList())).succeedsWithin(TIMEOUT);
+      assertThat(logs()).hasSize(remaining);
+    }
+  }
+
+  @ParameterizedTest(name = "the topic has been re-created: {0}")
+  @ValueSource(booleans = {true, false})
+  @Tag(REPLICATED)
+  void aPartitionIsPurgedAgainAfterARecoveryHasLostThat(boolean isRecreated) {
+    var old = new PartitionId(ORDERS, deleteAndLose(1).incarnation(), 1);
+    if (isRecreated) {
+      leadership.elect(1, 0);
+      createWithTwoPartitions();
+      assertThat(publishTo(1).isSuccess()).isTrue();
+      assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+    }
+    List<String> others = logs().filter(id -> !old.owns(id)).toList();
+    assertThat(logs()).contains(old.manifestPersistenceId(), old.segmentPersistenceId(1));
+
+    leadership.elect(1, old.incarnation() + 1);
+
+    Await.until("it is purged", () -> logs().filter(old::owns).allMatch(PartitionId::isTombstone));
+    assertThat(logs()).containsAll(others);
+  }
+
+  @Test
+  @Tag(REPLICATED)
+  void aRestoredPartitionOfALiveTopicRemovesItsTombstone() {
+    createInTwoShards();
+    assertThat(publishTo(1).isSuccess()).isTrue();
+    var id = new PartitionId(ORDERS, state().incarnation(), 1);
+    assertThat(leadership.listener.resigned(1)).succeedsWithin(TIMEOUT);
+    assertThat(Tombstones.write(id, shared.eventWriter().orElseThrow(), shared.purge()))
+        .succeedsWithin(TIMEOUT);
+
+    leadership.elect(1, id.incarnation() + 1);
+
+    assertThat(publishTo(1).isSuccess()).isTrue();
+    Await.until("the tombstone is removed", () -> logs().noneMatch(PartitionId::isTombstone));
+    assertThat(logs()).contains(id.segmentPersistenceId(1));
+  }
+
+  /** Deletes a new topic, and leaves a shard without its leader, its purges and its tombstone. */
+  private TopicState deleteAndLose(int shard) {
+    createInTwoShards();
+    assertThat(publishTo(shard).isSuccess()).isTrue();
+    TopicState before = state();
+    shardWithoutPurges = shard;
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
+    assertThat(leadership.listener.resigned(shard)).succeedsWithin(TIMEOUT);
+    shardWithoutPurges = -1;
+    assertThat(purge(new PartitionId(ORDERS, before.incarnation(), shard).tombstonePersistenceId()))
+        .succeedsWithin(TIMEOUT);
+    return before;
+  }
+
+  private CompletionStage<Done> purge(String id) {
+    return leadership.shardOf(TopicOrPartition.of(id)) == shardWithoutPurges
+            && !TopicState.isTopic(id)
+            && !PartitionId.isTombstone(id)
+        ? CompletableFuture.completedStage(Done.getInstance())
+        : EmbeddedStore.of(kit.system()).purge(id);
+  }
+
+  private Stream<String> logs() {
+    return EmbeddedStore.of(kit.system()).persistenceIds().join().stream();
   }
 
   private void createWithTwoPartitions() {

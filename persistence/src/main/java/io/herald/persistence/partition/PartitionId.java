@@ -43,7 +43,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }
 
-  /** The persistence ID that marks a deleted partition until its archived objects are deleted. */
+  /** The persistence ID that marks a deleted partition, for the archive and for recoveries. */
   public String tombstonePersistenceId() {
     return TOMBSTONE + suffix();
   }
@@ -57,6 +57,11 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     String[] names = persistenceId.split("\\|", -1);
     return new PartitionId(
         new TopicName(names[1]), Long.parseUnsignedLong(names[2], 16), Integer.parseInt(names[3]));
+  }
+
+  /** Whether a persistence ID of any kind belongs to this partition. */
+  public boolean owns(String persistenceId) {
+    return (persistenceId + "|").startsWith(suffix() + "|", persistenceId.indexOf('|') + 1);
   }
 
   public static boolean isManifest(String persistenceId) {
