@@ -73,9 +73,12 @@ record ChannelContext(
     }
   }
 
-  /** Logs a failed read, unless the archive caused it, which is logged once for the whole node. */
+  /**
+   * Logs a failed read, unless the archive caused it, which is logged once for the whole node.
+   * Reads also fail at the end of a shutdown, because streams can stop before the channel does.
+   */
   void logUnreadable(String what, Throwable failure) {
-    if (NodeArchive.causeOf(failure).isEmpty()) {
+    if (NodeArchive.causeOf(failure).isEmpty() && !shared.directory().isDraining()) {
       log().error("{}: cannot read {}; retrying", spec, what, failure);
     }
   }

@@ -3,11 +3,11 @@ package io.herald.broker.channel;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.history.ReadReply;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
@@ -19,6 +19,7 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.CapturedLog;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -68,12 +69,43 @@ class BatchSourceTest {
       channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
-      partition.fishForMessage(
-          Duration.ofSeconds(10),
-          message ->
-              message instanceof PartitionProtocol.Read
-                  ? FishingOutcomes.complete()
-                  : FishingOutcomes.continueAndIgnore());
+      nextRead(partition);
+    }
+  }
+
+  /** At the end of a shutdown, streams can stop before the channel does. */
+  @Test
+  void aFailedReadIsNotLoggedDuringAShutdown() {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "stopping", Limits.WIDE);
+        CapturedLog log = CapturedLog.of(Channel.class)) {
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<ChannelProtocol.Command> channel = channel(world, partition);
+      channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
+      channel.tell(new ChannelProtocol.TailAdvanced(batch(0, "message"), 1));
+      TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
+      channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
+      consumer.expectSubscribed();
+      consumer.ready(1);
+      var unreadable = new ReadReply.Stored(null, 1, 1, 1, () -> null);
+      channel.tell(nextRead(partition).wrap().apply(unreadable));
+      PartitionProtocol.Read retry = nextRead(partition);
+      world.shared.directory().drain();
+      channel.tell(retry.wrap().apply(unreadable));
+      nextRead(partition);
+
+      assertThat(log.lines())
+          .filteredOn(line -> line.matches("topic stopping,.*cannot read.*"))
+          .hasSize(1);
+    }
+  }
+
+  /** The next read for a delivery; those for statistics do not read ahead. */
+  private static PartitionProtocol.Read nextRead(TestProbe<PartitionProtocol.Command> partition) {
+    while (true) {
+      if (partition.receiveMessage(Duration.ofSeconds(10)) instanceof PartitionProtocol.Read read
+          && read.aheadBytes() > 0) {
+        return read;
+      }
     }
   }
 
