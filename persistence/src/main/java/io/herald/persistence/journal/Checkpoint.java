@@ -60,7 +60,7 @@ public final class Checkpoint implements AutoCloseable {
   private long position;
 
   /** A prefix of a file. */
-  private record Part(Path link, String name, long bytes) {}
+  private record Part(Path link, String name, long bytes, EventLog.FileTask beforeCopy) {}
 
   public Checkpoint(EmbeddedStore store) {
     this.store = store;
@@ -91,7 +91,7 @@ public final class Checkpoint implements AutoCloseable {
               for (LogFile file : view.files()) {
                 boolean isGrowing = view.isLast(file) && !file.isCompressed();
                 long bytes = isGrowing ? view.end() : Files.size(file.path());
-                parts.add(link(file.path(), bytes));
+                parts.add(link(file.path(), bytes, log.beforeCopy(file, bytes)));
               }
               addOther(directory.resolve(DeletionMark.FILE), parts);
               addOther(directory.resolve(EscapedName.ID_FILE), parts);
@@ -124,18 +124,19 @@ public final class Checkpoint implements AutoCloseable {
 
   private void addOther(Path file, List<Part> parts) throws IOException {
     if (Files.exists(file)) {
-      parts.add(link(file, Files.size(file)));
+      parts.add(link(file, Files.size(file), () -> {}));
     }
   }
 
-  private Part link(Path file, long bytes) throws IOException {
+  private Part link(Path file, long bytes, EventLog.FileTask beforeCopy) throws IOException {
     if (linkCount == 0) {
       checkLimit();
     }
     Files.createDirectories(links);
     Path link = links.resolve(Long.toString(linkCount++));
     Files.createLink(link, file);
-    return new Part(link, store.dataDirectory().path().relativize(file).toString(), bytes);
+    return new Part(
+        link, store.dataDirectory().path().relativize(file).toString(), bytes, beforeCopy);
   }
 
   private void checkLimit() throws IOException {
@@ -176,6 +177,7 @@ public final class Checkpoint implements AutoCloseable {
 
   private void read(Part part, ByteBuffer target) throws IOException {
     if (reading == null) {
+      part.beforeCopy().run(); // not in add, which is repeated if the log changes meanwhile
       if (Files.notExists(part.link())) {
         throw new IOException("the disk is too full to retain deleted messages for a backup");
       }

@@ -483,8 +483,10 @@ final class EventLog {
         }
         lease.file().force();
       } catch (IOException e) {
-        file.markFsyncFailed();
-        failedFsyncs.addAndGet(file.isDiscarded() ? 0 : 1);
+        if (!file.isDiscarded()) {
+          file.markFsyncFailed();
+          failedFsyncs.incrementAndGet();
+        }
         throw e;
       }
       if (!file.isNameDurable()) {
@@ -542,6 +544,32 @@ final class EventLog {
     }
     force(file);
     return true;
+  }
+
+  /**
+   * Returns a task to run before a file's first bytes are copied without checking their records.
+   * The operating system may drop what it fails to write, and only an fsync reveals that.
+   */
+  FileTask beforeCopy(LogFile file, long bytes) {
+    if (isSynced(file, bytes)) {
+      return () -> {};
+    }
+    return () -> {
+      synchronized (deletion) {
+        if (!purged && !isSynced(file, bytes)) {
+          notingDamage(() -> unlessDeleted(file, () -> force(file)));
+        }
+      }
+      checkIsComplete();
+      if (file.mustBeRewritten() && !isSynced(file, bytes)) {
+        throw new IOException("an fsync of " + file.path() + " has failed");
+      }
+    };
+  }
+
+  private synchronized boolean isSynced(LogFile file, long bytes) {
+    boolean isUnwritten = file.end() == LogFile.HEADER_BYTES; // since the log was recovered
+    return isUnwritten || file.isCompressed() || file.durableTo() >= Math.min(bytes, file.end());
   }
 
   /** Uses the {@link CommitLog} to restore data that a failed fsync may have lost. */

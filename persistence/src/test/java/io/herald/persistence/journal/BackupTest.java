@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class BackupTest {
   private static final String MANIFEST = "manifest|t|1|0";
@@ -101,6 +102,31 @@ class BackupTest {
       assertThat(store.read(CURSOR, 1)).hasSize(EVENTS / 2);
       assertThat(store.store().snapshots().find(CURSOR, any -> true)).hasSize(1);
       write(store, SEGMENT + 2, EVENTS + 1, EVENTS + 1);
+    }
+  }
+
+  /** The commit log still has the event, but a backup does not contain the commit log. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aBackupRepairsWhatAFailedFsyncHasLostOrFails(boolean keepsFailing) throws Exception {
+    Path data = Files.createDirectory(directory.resolve("data"));
+    var disk = new PowerCutStorage(data);
+    byte[] saved;
+    try (var store = new RawStore(RawStore.settings(data, Durability.POWER), disk);
+        Backup backup = backup(store)) {
+      write(store, "topic|t", 1, 2);
+      disk.failForces(keepsFailing ? Integer.MAX_VALUE : 1, true);
+      store.store().syncAll();
+      saved = backup.readAllBytes();
+      disk.failForces(0, false);
+    }
+    if (keepsFailing) {
+      assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("aborted");
+      return;
+    }
+    restore(saved, "restored");
+    try (RawStore store = open("restored", Durability.POWER)) {
+      assertThat(store.read("topic|t", 1)).hasSize(2);
     }
   }
 
