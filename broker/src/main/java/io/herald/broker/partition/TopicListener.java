@@ -32,7 +32,7 @@ public interface TopicListener {
 
   default void topicDeleted(TopicName topic) {}
 
-  /** With a shared store, called when an ephemeral topic no longer runs on this node. */
+  /** Called when an ephemeral topic no longer runs on this node. */
   default void topicLeft(TopicName topic) {}
 
   /**

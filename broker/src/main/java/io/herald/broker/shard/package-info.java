@@ -1,6 +1,6 @@
 /**
- * The broker's side of a shard: the topics and partitions that {@code ShardHost} runs and, for a
- * shared store, the gateways and proxies that reach them from other nodes.
+ * The broker's side of a shard: the topics and partitions that {@code ShardHost} runs, and the
+ * gateways and proxies through which clients reach them.
  *
  * <p>When a partition's node stops responding or its shard gets a new leader, pending appends are
  * reported as unknown, and publishes go to the topic's other partitions. Publishes with a partition

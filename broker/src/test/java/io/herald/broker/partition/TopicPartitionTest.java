@@ -517,6 +517,8 @@ class TopicPartitionTest {
     world.apply(fromFirst);
     assertThat(world.subscribe("c", LONG).ready(1).consume(1)).containsExactly("one");
     world.drain();
+    world.stop();
+    world.start(world.store());
     long failures = StoreErrorLog.count();
     world.purgeAfter(CompletableFuture.failedFuture(new IOException("the store is away")));
     TestProbe<PartitionReply> replyTo = world.send(new DeleteChannel(C));
@@ -535,6 +537,9 @@ class TopicPartitionTest {
     TestConsumer c = world.subscribe("c", LONG).ready(1);
     assertThat(c.consume(1)).containsExactly("one");
     world.drain();
+    world.stop();
+    world.start(world.store());
+    c = world.subscribe("c", LONG);
     world.purgeAfter(new CompletableFuture<>()); // the node stops before the cursor is deleted
     world.send(new DeleteChannel(C));
     assertThat(c.connection.receiveMessage(TIMEOUT)).isEqualTo(Disconnect.INSTANCE);

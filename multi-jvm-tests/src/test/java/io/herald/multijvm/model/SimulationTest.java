@@ -31,6 +31,7 @@ class SimulationTest {
           "MessagesDropped",
           "PartitionRestored",
           "OverflowAdded",
+          "ChannelsConfirmed",
           "crash at a disk operation",
           "crash during SUB",
           "election during SUB",
