@@ -162,7 +162,7 @@ final class MemoryBroker implements Broker {
 
   @Override
   public CompletionStage<Done> deleteTopic(TopicName topic) {
-    return onTopic(topic, found -> stats.remove(topic));
+    return onTopic(topic, found -> stats.topics().remove(topic));
   }
 
   @Override

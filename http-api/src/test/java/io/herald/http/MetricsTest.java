@@ -141,6 +141,7 @@ class MetricsTest {
     TopicStats topic = NODE.broker.stats().topic(name);
     topic.open(channel, 0);
     topic.partitionLoaded(0);
+    NODE.broker.stats().expectPartitions(name, 0); // after a change of its settings
     assertThat(get("")).doesNotContain("\"stored\"");
     topic.channelLoaded(channel, 0);
     NODE.broker.stats().startingPartition(name, 0);

@@ -345,9 +345,7 @@ public final class Shards implements Topics.Router, Topic.Host {
       shared.listener().topicAbsent(topic);
     } else if (state.isLive()) {
       shared.stats().traffic().opened(topic, state.settings()); // also without a gateway
-      for (int index : state.spec().indexes()) { // or the first to load would stand for all
-        var unused = shared.stats().startingPartition(topic, index);
-      }
+      shared.stats().expectPartitions(topic, state.spec().indexes());
     } else {
       shared.stats().traffic().closed(topic);
     }

@@ -8,6 +8,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -138,6 +139,17 @@ public final class BrokerStats {
             (name, known) ->
                 (known == null ? new TopicStats(name, memQueueSize) : known).partitionStarts(index))
         .partition(index);
+  }
+
+  /** Adds partitions that are about to start, or the first to load would stand for the topic. */
+  public synchronized void expectPartitions(TopicName topic, int... indexes) {
+    Set<Integer> known = new HashSet<>();
+    Optional.ofNullable(topics.get(topic)).ifPresent(it -> it.partitions().forEach(known::add));
+    for (int index : indexes) {
+      if (!known.contains(index)) {
+        var unused = startingPartition(topic, index);
+      }
+    }
   }
 
   /**

@@ -17,6 +17,7 @@ import io.herald.broker.api.TopicProtocol.Attach;
 import io.herald.broker.api.TopicProtocol.Command;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.loop.FairScheduler;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.BrokerException;
@@ -56,7 +57,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   /** Continues in this actor after a read or write. */
   private record Resumed(Runnable next) implements Command {}
 
-  private static final Duration REPAIR_RETRY_DELAY = Duration.ofSeconds(1);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
   /** The node on which topics run. */
   public interface Host {
@@ -191,7 +192,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     if (BrokerException.unwrap(failure) instanceof BrokerException refusal) {
       host.tell(new ShardHost.Discard(key(), command -> reject(command, refusal)));
     }
-    timers.startSingleTimer(new Resumed(this::repair), REPAIR_RETRY_DELAY);
+    timers.startSingleTimer(new Resumed(this::repair), RETRY_DELAY);
   }
 
   /** The senders of other commands repeat them. */
@@ -266,7 +267,6 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     firstListing = Optional.empty();
   }
 
-  /** After a failure, the topic's next actor finds the deletion and repeats this. */
   private void purge() {
     LeadershipLostException.check(ownership); // the next leader may have re-created the topic
     kept.stopKeeper();
@@ -275,7 +275,16 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
             name.isEphemeral()
                 ? CompletableFuture.completedFuture(Done.getInstance())
                 : shared.purge().purge(TopicState.persistenceId(name)),
-            (done, failure) -> new TopicLifecycle.Purged());
+            (done, failure) ->
+                failure == null
+                    ? new TopicLifecycle.Purged()
+                    : new Resumed(() -> purgeLater(failure)));
+  }
+
+  private void purgeLater(Throwable failure) {
+    String reason = BrokerException.unwrap(failure).getMessage();
+    StoreErrorLog.report(TopicState.persistenceId(name), "could not be deleted: " + reason);
+    timers.startSingleTimer(new Resumed(this::purge), RETRY_DELAY);
   }
 
   private TopicOrPartition key() {

@@ -59,7 +59,7 @@ import java.util.stream.IntStream;
  *           Loaded, Stored           by state  resume; no topic: ABSENT, live: OPEN,
  *                                              deleted: DELETING
  * ABSENT    (on entry)                         hold
- *           Attach that creates      CREATING  resume, query the other servers
+ *           Attach that creates      CREATING  if it fits: resume, query the other servers
  *           Held                     STOPPED
  * CREATING  Listed, without room     ABSENT    reject the gateways
  *           Listed                   CREATING  store the creation
@@ -86,14 +86,16 @@ import java.util.stream.IntStream;
  * it, and is repeated until all have. The topic never waits for a partition to start. A deletion is
  * a state like any other, except that a partition reports it only after it has purged its data.
  *
- * <p><b>A deletion during a start</b> therefore needs no rule. While the topic is LOADING, the
- * command waits in the host. While it is CREATING, no sender knows its incarnation, so the command
- * is for an earlier topic and is ignored. A partition that is still starting gets the deleted state
- * once it has started. After a crash, a stored deletion resumes in DELETING; any other is repeated
- * by its sender, or was never acknowledged.
+ * <p><b>A deletion during a start</b> therefore needs no rule. The client's request waits in {@link
+ * Topics} until its gateway has reached the topic and its partitions, and fails if that takes too
+ * long. The gateway then repeats Delete, with the topic's incarnation, until it is told Gone. If
+ * the topic is LOADING again by then, the command waits in the host. If it is CREATING, the command
+ * is for an earlier incarnation and is ignored. A partition that is still starting gets the deleted
+ * state once it has started, and the topic stays DELETING until then, even across a crash.
  *
- * <p><b>Failed writes.</b> A repair, creation or deletion is repeated until it succeeds. The caller
- * of any other change learns that its outcome is unknown, and the topic adopts what the store has.
+ * <p><b>Failed writes.</b> A repair, creation, deletion or purge is repeated until it succeeds. The
+ * caller of any other change learns that its outcome is unknown, and the topic adopts what the
+ * store has.
  */
 final class TopicLifecycle {
   enum Phase {
@@ -395,9 +397,11 @@ final class TopicLifecycle {
     if (state.isLive()) {
       effects.add(new Send<>(attach.user(), attached()));
     } else if (phase == Phase.ABSENT) {
-      phase = Phase.CREATING;
-      effects.add(new Resume());
-      effects.add(new QueryServers(attach));
+      if (hasRoom(attach, NewTopic.events(name, attach.spec(), Listing.NONE, 0))) {
+        phase = Phase.CREATING;
+        effects.add(new Resume());
+        effects.add(new QueryServers(attach));
+      }
     } else if (phase == Phase.DELETING) { // it re-creates the topic once that is gone
       node.unavailableReason(indexes())
           .ifPresent(reason -> effects.add(new Send<>(attach.user(), new Refused(reason))));
@@ -418,14 +422,19 @@ final class TopicLifecycle {
     Attach creator = listed.creator();
     List<TopicEvent> events =
         NewTopic.events(name, creator.spec(), listed.listing(), node.millis());
+    if (hasRoom(creator, events)) {
+      store(events, Optional.empty());
+    } else {
+      hold(Phase.ABSENT);
+    }
+  }
+
+  /** Reserves memory for a creation, or rejects the gateways. */
+  private boolean hasRoom(Attach creator, List<TopicEvent> events) {
     Optional<String> refusal =
         node.diskRefusal().filter(any -> creator.needsSpace()).or(() -> reserve(events, Set.of()));
-    if (refusal.isPresent()) {
-      tellGateways(new NotCreated(refusal.get()));
-      hold(Phase.ABSENT);
-    } else {
-      store(events, Optional.empty());
-    }
+    refusal.ifPresent(reason -> tellGateways(new NotCreated(reason)));
+    return refusal.isEmpty();
   }
 
   private Optional<String> reserve(List<TopicEvent> events, Set<ChannelName> opened) {

@@ -499,10 +499,16 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   // ---- subscriptions
 
   private void subscribe(Subscribe subscribe, int attempt) {
-    new Caller(subscribe.topic(), error -> reject(subscribe, reason(error)))
+    var caller = new Caller(subscribe.topic(), error -> reject(subscribe, reason(error)));
+    caller
         .creating(TopicSpec.UNSPECIFIED, false)
         .needing(spec -> IntStream.of(subscribe.partition()).filter(spec::has).toArray())
-        .whenOpen(entry -> openChannel(subscribe, entry, attempt));
+        .whenOpen(
+            entry ->
+                openChannel(
+                    subscribe,
+                    entry,
+                    reply -> onChannelOpened(subscribe, caller, entry, attempt, reply)));
   }
 
   private static void reject(Subscribe subscribe, String reason) {
@@ -523,7 +529,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /** Creates the subscriber's channel unless it exists. */
-  private void openChannel(Subscribe subscribe, TopicEntry entry, int attempt) {
+  private void openChannel(Subscribe subscribe, TopicEntry entry, Consumer<StatusReply<?>> then) {
     if (subscribe.channel().isEphemeral()
         && !subscribe.isForAll()
         && !subscribe.topic().isEphemeral()) {
@@ -532,8 +538,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (fits(subscribe, entry.spec)) {
       ActorRef<Command> self = getContext().getSelf();
       Behavior<StatusReply<PartitionResults>> next =
-          Countdown.one(
-              reply -> self.tell(new Resumed(() -> onChannelOpened(subscribe, attempt, reply))));
+          Countdown.one(reply -> self.tell(new Resumed(() -> then.accept(reply))));
       var create = new CreateChannel(subscribe.channel(), List.of());
       Duration timeout = isKnown(subscribe) ? KNOWN_CHANNEL_TIMEOUT : CHANNEL_TIMEOUT;
       send(
@@ -560,25 +565,24 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
    * Retries if the channel could not be created, because a partition may be moving, or an ephemeral
    * topic may just have lost its last consumer.
    */
-  private void onChannelOpened(Subscribe subscribe, int attempt, StatusReply<?> reply) {
-    TopicEntry entry = entries.get(subscribe.topic());
-    BrokerException error =
-        reply.isError() ? (BrokerException) reply.getError() : BrokerException.noTopic();
-    boolean isUnknown = error.reason() == Reason.OUTCOME_UNKNOWN; // creating it twice does no harm
-    boolean isDeleted = error.reason() == Reason.TOPIC_NOT_FOUND;
-    if ((reply.isSuccess() || (isUnknown && isKnown(subscribe)))
-        && entry != null
-        && entry.hasOpened()) {
+  private void onChannelOpened(
+      Subscribe subscribe, Caller caller, TopicEntry entry, int attempt, StatusReply<?> reply) {
+    Reason error = reply.isError() ? ((BrokerException) reply.getError()).reason() : null;
+    boolean isUnknown = error == Reason.OUTCOME_UNKNOWN; // creating it twice does no harm
+    if (!entry.equals(entries.get(subscribe.topic()))) {
+      admit(caller);
+    } else if (error == Reason.TOPIC_NOT_FOUND) {
+      entry.waiting.add(caller); // until the gateway has learned of the deletion
+    } else if (reply.isSuccess() || (isUnknown && isKnown(subscribe))) {
       join(subscribe, entry);
-    } else if (attempt < CHANNEL_ATTEMPTS
-        && (isUnknown || isDeleted || error.reason() == Reason.NOT_AVAILABLE)) {
+    } else if (attempt < CHANNEL_ATTEMPTS && (isUnknown || error == Reason.NOT_AVAILABLE)) {
       getContext()
           .scheduleOnce(
               attempt == 1 ? CHANNEL_FAST_RETRY_DELAY : CHANNEL_RETRY_DELAY,
               getContext().getSelf(),
               new Resumed(() -> subscribe(subscribe, attempt + 1)));
     } else {
-      reject(subscribe, isDeleted ? "to deleted topic/channel" : error.getMessage());
+      reject(subscribe, reply.getError().getMessage());
     }
   }
 

@@ -48,7 +48,7 @@ class TopicHeapTest {
     assertThat(created).isEqualTo(100);
     assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now + LATER)).isFalse();
 
-    stats.remove(new TopicName("topic0"));
+    stats.topics().remove(new TopicName("topic0"));
     assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now + 2 * LATER)).isTrue();
     stats.topic(new TopicName("topic1")).open(new ChannelName("channel"), 0);
     assertThat(heap.take(ANY, 0, Map.of(CHANNEL, 1L), now + 3 * LATER)).isFalse();
@@ -92,7 +92,7 @@ class TopicHeapTest {
     assertThat(budget.bytes()).as("the others have moved").isEqualTo(PARTITION_BYTES);
 
     heap.loading(logs);
-    stats.remove(wide);
+    stats.topics().remove(wide);
     heap.release(wide);
     assertThat(budget.bytes()).as("it is deleted").isZero();
   }

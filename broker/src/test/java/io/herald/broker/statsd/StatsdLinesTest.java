@@ -112,10 +112,10 @@ class StatsdLinesTest {
   @Test
   void aRecreatedTopicCountsFromZeroRegardlessOfItsValue() {
     for (long messages : new long[] {1, 5, 50}) {
-      stats.remove(ORDERS);
+      stats.topics().remove(ORDERS);
       fill(stats);
       lines.next(stats);
-      stats.remove(ORDERS);
+      stats.topics().remove(ORDERS);
       TopicStats again = stats.topic(ORDERS);
       again.partition(0).set(MESSAGES, messages);
       again.channel(BILLING).partition(0).set(MESSAGES, messages);
@@ -131,7 +131,7 @@ class StatsdLinesTest {
   void aTopicRecreatedAfterARoundWithoutItCountsFromZero() {
     fill(stats);
     lines.next(stats);
-    stats.remove(ORDERS);
+    stats.topics().remove(ORDERS);
     assertThat(lines.next(stats)).noneMatch(line -> line.contains("orders"));
 
     stats.topic(ORDERS).partition(0).set(MESSAGES, 9);
