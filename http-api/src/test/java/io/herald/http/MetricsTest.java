@@ -30,7 +30,8 @@ class MetricsTest {
 
   @BeforeEach
   void count() {
-    List.copyOf(NODE.broker.stats().topics().keySet()).forEach(NODE.broker.stats()::remove);
+    List.copyOf(NODE.broker.stats().topics().keySet())
+        .forEach(NODE.broker.stats().topics()::remove);
     for (String name : List.of("orders", "orders.late", "logs#ephemeral")) {
       TopicStats topic = NODE.broker.stats().topic(new TopicName(name));
       topic.partition(0).set(MESSAGES, 12);
