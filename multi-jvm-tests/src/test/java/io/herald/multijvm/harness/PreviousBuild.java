@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "1906b16757835fb9ee58dba5133e58b621124f5c";
+  private static final String COMMIT = "46dad651892aa2ddf46b4d04e82c9c27d40ff5fc";
 
   private static final List<String> MODULES =
       List.of(

@@ -61,7 +61,7 @@ class OldDataTest {
 
   private static final String OLD_KEYSPACE = "old_keyspace";
 
-  /** These take a loss of data or hundreds of flushes to write. */
+  /** These take a loss of data or hundreds of flushes to write, or are newer than the archives. */
   private static final Set<String> ONLY_IN_GOLDEN_FILES =
       Set.of(
           "CursorRewound",
@@ -69,7 +69,8 @@ class OldDataTest {
           "PartitionRestored",
           "SegmentUnarchived",
           "Timeline",
-          "TopicRecovered");
+          "TopicRecovered",
+          "ChannelsConfirmed");
 
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
