@@ -5,6 +5,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResults;
@@ -98,9 +99,14 @@ public final class ChannelSeek {
   }
 
   private record Found(List<Destination> destinations, PartitionResults answers) {
+    /** The beginning is offset 0, because it can move until the channel has been created. */
     List<PartitionOffset> offsets() {
       return destinations.stream()
-          .map(each -> new PartitionOffset(each.partition(), each.offset()))
+          .map(
+              each ->
+                  new PartitionOffset(
+                      each.partition(),
+                      each.direction() == MoveChannel.Direction.BACKWARD ? 0 : each.offset()))
           .toList();
     }
   }

@@ -388,6 +388,12 @@ class ChannelSeekTest {
         .hasMessage(
             "this position has been deleted; partition 0 now starts at offset %d", first + 2000);
     assertThat(late.reason()).isEqualTo(Reason.INVALID);
+
+    world.apply(new CreateChannel(new ChannelName("oldest"), List.of(new PartitionOffset(0, 0))));
+    var create = new CreateChannel(new ChannelName("late"), List.of(new PartitionOffset(0, first)));
+    assertThat(((PartitionReply.Refused) world.ask(create)).reason().reason())
+        .as("the channel exists")
+        .isEqualTo(Reason.OUTCOME_UNKNOWN);
   }
 
   /**
