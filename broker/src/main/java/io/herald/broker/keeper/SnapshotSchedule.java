@@ -21,6 +21,11 @@ public record SnapshotSchedule<E, S>(
     return new SnapshotSchedule<>(events, event -> 0, state -> 0);
   }
 
+  /** Like {@link #every}, but sooner if the events are large. */
+  public static <E, S> SnapshotSchedule<E, S> within(int events, ToLongFunction<E> eventEntries) {
+    return new SnapshotSchedule<>(1, eventEntries, state -> (long) events * EVENT_OVERHEAD_ENTRIES);
+  }
+
   /** Whether a snapshot is due, given the events since the last one and their total entries. */
   boolean isDue(S state, long events, long entries) {
     return events >= eventsMin

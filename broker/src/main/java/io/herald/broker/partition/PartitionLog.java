@@ -17,6 +17,7 @@ import io.herald.broker.history.Retention;
 import io.herald.broker.history.SegmentAges;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TopicPartition.SegmentRecovered;
 import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
@@ -70,6 +71,13 @@ import java.util.stream.Stream;
  * through Akka Persistence costs more than writing it.
  */
 final class PartitionLog {
+  /** Each seal stores all deduplication keys again, and only a snapshot frees the old copies. */
+  private static final SnapshotSchedule<ManifestEvent, ManifestState> SNAPSHOTS =
+      SnapshotSchedule.within(
+          200,
+          event ->
+              event instanceof ManifestEvent.PublishKeysKept kept ? 4L * kept.keys().size() : 0);
+
   /**
    * Number of deferred messages tracked individually, for the metrics of channels that receive them
    * later.
@@ -202,6 +210,7 @@ final class PartitionLog {
                     shared.plugins(),
                     ManifestState.EMPTY,
                     ManifestState::apply,
+                    SNAPSHOTS,
                     manifestReplies),
             "manifest",
             DispatcherSelector.sameAsParent());

@@ -50,7 +50,8 @@ final class Faults {
           "transfer");
 
   /**
-   * Retries must not fill the bucket. A few are possible until a node's next probe finds the fault.
+   * Retries must not fill the bucket. A few are possible until each node's next probe finds the
+   * fault.
    */
   private static final int UNREAD_UPLOADS_MAX = 5;
 
@@ -214,7 +215,7 @@ final class Faults {
   }
 
   private void failArchive(String names) throws Exception {
-    if (bucket.unreadUploadsMax() > UNREAD_UPLOADS_MAX) {
+    if (bucket.unreadUploadsMax() > UNREAD_UPLOADS_MAX * deployment.nodes.size()) {
       throw new Finding(
           Invariant.I10_ORDERLY, "a segment was uploaded " + bucket.unreadUploadsMax() + " times");
     }
