@@ -99,7 +99,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                 monitor,
                 isPower || isReplicated ? null : commitLog,
                 isPower ? NodeRuntime.current().pool("herald-store-cursors", 1) : null));
-    this.trash = new Trash(storage, data);
+    this.trash = new Trash(storage, data, new ConcurrentHashMap<>());
     this.snapshots = new SnapshotFiles(data, storage, context.repairs());
   }
 

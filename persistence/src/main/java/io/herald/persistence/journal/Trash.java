@@ -7,6 +7,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -16,8 +18,10 @@ import org.slf4j.LoggerFactory;
  * intent, moves the directories to the trash, removes the intent and empties the trash. An ID
  * without snapshots has only one directory, so moving it is enough. That needs no space, so it also
  * works on a full disk.
+ *
+ * @param unfinished the entry of each name whose removal has failed, for its retry; thread-safe
  */
-record Trash(Storage storage, DataDirectory data) {
+record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) {
   private static final String INTENT = "purge";
   private static final Logger log = LoggerFactory.getLogger(Trash.class);
 
@@ -41,6 +45,20 @@ record Trash(Storage storage, DataDirectory data) {
 
   /** Durably removes the directories with this name. Their space is free on return. */
   void remove(String name) throws IOException {
+    Path earlier = unfinished.get(name);
+    if (earlier != null && Files.exists(earlier)) {
+      for (Path directory : List.of(earlier, data.trash(), data.journal(), data.snapshots())) {
+        storage.syncDirectory(directory);
+      }
+      PrivateDirectory.delete(earlier);
+    }
+    Path entry = data.trash().resolve(RandomName.of(""));
+    unfinished.put(name, entry);
+    remove(name, entry);
+    unfinished.remove(name);
+  }
+
+  private void remove(String name, Path entry) throws IOException {
     Path journal = data.journal().resolve(name);
     Path snapshots = data.snapshots().resolve(name);
     if (!Files.exists(journal) && !Files.exists(snapshots)) {
@@ -54,7 +72,6 @@ record Trash(Storage storage, DataDirectory data) {
       PrivateDirectory.delete(snapshots);
       storage.syncDirectory(data.snapshots());
     }
-    Path entry = data.trash().resolve(RandomName.of(""));
     if (!Files.exists(snapshots)) {
       Files.move(journal, entry, StandardCopyOption.ATOMIC_MOVE);
       storage.syncDirectory(data.trash());

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import io.herald.config.Durability;
@@ -207,6 +208,21 @@ final class EmbeddedStoreTest {
       }
     } finally {
       threads.shutdown();
+    }
+  }
+
+  @Test
+  void theRetryOfAFailedPurgeFreesTheSpace() throws IOException {
+    var disk = new PowerCutStorage(directory);
+    try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), disk)) {
+      writeMany(store, "p", 1, 5, 20);
+      store.store().syncAll();
+      disk.failForces(Integer.MAX_VALUE, false);
+      assertThatThrownBy(store.store().purge("p").toCompletableFuture()::join)
+          .hasRootCauseInstanceOf(IOException.class);
+      disk.failForces(0, false);
+      store.store().purge("p").toCompletableFuture().join();
+      assertThat(directory.resolve("trash")).isEmptyDirectory();
     }
   }
 
