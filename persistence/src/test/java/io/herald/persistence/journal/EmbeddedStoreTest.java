@@ -217,10 +217,9 @@ final class EmbeddedStoreTest {
     try (var store = new RawStore(RawStore.settings(directory, Durability.POWER), disk)) {
       writeMany(store, "p", 1, 5, 20);
       store.store().syncAll();
-      disk.failForces(Integer.MAX_VALUE, false);
+      disk.failForceOf("trash");
       assertThatThrownBy(store.store().purge("p").toCompletableFuture()::join)
           .hasRootCauseInstanceOf(IOException.class);
-      disk.failForces(0, false);
       store.store().purge("p").toCompletableFuture().join();
       assertThat(directory.resolve("trash")).isEmptyDirectory();
     }
