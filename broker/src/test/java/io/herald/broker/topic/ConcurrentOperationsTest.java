@@ -112,7 +112,9 @@ class ConcurrentOperationsTest {
     create();
     var expanded = send(to -> expansion(8, to));
     var deleted = send(to -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow()));
-    assertThat(expanded.receiveMessage(TIMEOUT).toString()).contains("keyPartitions=8");
+    // A new partition may start after the deletion.
+    assertThat(expanded.receiveMessage(TIMEOUT).toString())
+        .containsAnyOf("keyPartitions=8", "no such topic");
     assertThat(deleted.receiveMessage(TIMEOUT)).isEqualTo(StatusReply.ack());
     assertThat(check()).hasSize(1);
   }
