@@ -282,7 +282,7 @@ final class Operator {
 
   /** Describes a topic, and compares its channels and pauses with the model. */
   Reply describe(TopicHistory topic, int node) throws InterruptedException {
-    long from = run.history.now();
+    long from = run.history.knownAt(run.history.now());
     Reply reply = run.get(run.deployment.node(node), "/topic/describe" + Run.query(topic));
     if (reply.isOk() || reply.status() == 404) {
       expect(topic.isPaused, reply.json().path("paused").asBoolean(), from, topic + " is paused");
@@ -337,7 +337,7 @@ final class Operator {
 
   private void compareSettings(Step step, String path, Settings settings)
       throws InterruptedException {
-    long from = run.history.now();
+    long from = run.history.knownAt(run.history.now());
     for (JsonNode setting : run.get(run.node(step), path).json().path("settings")) {
       String name = setting.path("name").asText();
       boolean isSet = setting.path("value").isTextual();

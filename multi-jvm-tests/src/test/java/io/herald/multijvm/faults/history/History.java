@@ -250,8 +250,8 @@ public final class History implements AutoCloseable {
     file.add(from, "stale leader until", to);
   }
 
-  /** The oldest state that a delivery at this time can be based on. */
-  long knownAt(long at) {
+  /** The oldest state that a delivery or query at this time can be based on. */
+  public long knownAt(long at) {
     return staleLeaders.stream()
         .filter(each -> each.overlaps(at, at))
         .mapToLong(each -> each.begin)
