@@ -146,9 +146,6 @@ final class HttpEndpoints {
     http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
     lookup = open(server, HttpPort.LOOKUP, settings.lookup().lookupHttpAddress(), lookups);
     openConsole(server, request -> site.get().handle(request));
-    if (console != null) {
-      ConsoleSite.checkPeriodically(runtime, site);
-    }
   }
 
   /**

@@ -13,8 +13,11 @@ import java.lang.management.ManagementFactory;
 public record OpenFileLimit(int storeMax, int connectionsMax) {
   private static final int STORE_MIN = 16;
 
-  /** Maximum number of log files that the embedded store keeps open. */
-  private static final int STORE_MAX = 2048;
+  /** The store gets a third of the descriptors up to this many, and beyond that an eighth. */
+  private static final int STORE_USUAL = 2048;
+
+  /** An open file takes about 1% of this, which no memory budget counts. */
+  private static final int HEAP_BYTES_PER_FILE = 64 << 10;
 
   private static final int CONNECTIONS_MIN = 16;
 
@@ -23,7 +26,10 @@ public record OpenFileLimit(int storeMax, int connectionsMax) {
 
   public static OpenFileLimit ofThisProcess() {
     return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
-        ? of(unix.getMaxFileDescriptorCount(), unix.getOpenFileDescriptorCount())
+        ? of(
+            unix.getMaxFileDescriptorCount(),
+            unix.getOpenFileDescriptorCount(),
+            Runtime.getRuntime().maxMemory())
         : new OpenFileLimit(Integer.MAX_VALUE, Integer.MAX_VALUE);
   }
 
@@ -31,9 +37,10 @@ public record OpenFileLimit(int storeMax, int connectionsMax) {
    * Divides the descriptors of a process whose limit is {@code max} and that already has {@code
    * open} files open.
    */
-  static OpenFileLimit of(long max, long open) {
+  static OpenFileLimit of(long max, long open, long heapBytes) {
     long left = max - open - OTHERS;
-    int store = (int) Math.max(STORE_MIN, Math.min(STORE_MAX, left / 3));
+    long wanted = Math.max(STORE_USUAL, Math.min(left / 8, heapBytes / HEAP_BYTES_PER_FILE));
+    int store = (int) Math.max(STORE_MIN, Math.min(wanted, left / 3));
     long connections = Math.max(CONNECTIONS_MIN, left - store);
     return new OpenFileLimit(store, (int) Math.min(Integer.MAX_VALUE, connections));
   }

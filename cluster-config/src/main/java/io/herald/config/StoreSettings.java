@@ -117,11 +117,14 @@ public record StoreSettings(
                   + " use twice the write rate of its Raft group.");
 
   /**
-   * The maximum batch size in bytes, unless a single message is larger. The replicated store uses
-   * larger batches, because each one takes several milliseconds.
+   * The maximum batch size in bytes, unless a single message is larger. A partition stores one
+   * batch per fsync, so this limits its rate on a slow disk. Where no fsync is awaited, merging
+   * large appends would only copy them.
    */
   public int batchBytesMax() {
-    int most = store == Kind.REPLICATED ? BATCH_BYTES_MAX : 192 << 10;
+    boolean awaitsFsync =
+        store == Kind.REPLICATED || (store == Kind.EMBEDDED && durability == Durability.POWER);
+    int most = awaitsFsync ? BATCH_BYTES_MAX : 192 << 10;
     return (int) Math.min(most, segmentBytes / 4);
   }
 

@@ -153,7 +153,7 @@ class DefaultsTest {
 
   @Test
   void batchesFitIntoSegments() {
-    assertThat(settings.store().batchBytesMax()).isEqualTo(192 << 10);
+    assertThat(settings.store().batchBytesMax()).isEqualTo(1 << 20);
     StoreSettings copies =
         Settings.ofFlags(
                 "--store=replicated",

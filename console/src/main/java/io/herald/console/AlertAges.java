@@ -8,18 +8,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Adds the observed duration to each problem. The console checks automatically every {@link
- * #CHECK_INTERVAL}. Thread-safe.
+ * Adds the observed duration to each problem. Nodes are observed only while a page is open.
+ * Thread-safe.
  */
 final class AlertAges {
-  /** How often the console checks the nodes while no page is open. */
-  static final Duration CHECK_INTERVAL = Duration.ofSeconds(30);
-
-  /**
-   * The longest gap between checks after which the start time of a new problem is still considered
-   * known.
-   */
-  private static final Duration GAP_MAX = Duration.ofMinutes(1);
+  /** After a longer gap between checks, any problem may have ended and begun unnoticed. */
+  private static final Duration GAP_MAX = Duration.ofMinutes(2);
 
   private Map<String, Beginning> beginnings = Map.of();
   private Instant checkedAt = Instant.MIN;
@@ -32,7 +26,8 @@ final class AlertAges {
     Map<String, Beginning> current = new HashMap<>();
     for (Alert alert : alerts) {
       String key = key(alert);
-      current.put(key, beginnings.getOrDefault(key, new Beginning(now, isExact)));
+      Beginning first = new Beginning(now, isExact);
+      current.put(key, isExact ? beginnings.getOrDefault(key, first) : first);
     }
     beginnings = current;
     checkedAt = now;

@@ -148,52 +148,20 @@ public final class ConsoleSite implements HttpSite {
         new TrustedClient(
             () -> tls, settings.auth().httpClientConnectTimeout(), runtime.executor());
     Upstream upstream = new Upstream(settings.upstream(), client, runtime.executor());
-    ConsoleSite site =
-        new ConsoleSite(
-            runtime,
-            HttpGate.start(runtime.system(), settings, Optional.empty(), () -> 0),
-            settings,
-            new Nodes.Place(
-                Optional.empty(),
-                config,
-                upstream,
-                new Forwarding(List.of()),
-                upstream,
-                upstream::cluster,
-                () -> !upstream.cluster().leader().isEmpty()),
+    return new ConsoleSite(
+        runtime,
+        HttpGate.start(runtime.system(), settings, Optional.empty(), () -> 0),
+        settings,
+        new Nodes.Place(
             Optional.empty(),
-            client);
-    checkPeriodically(runtime, () -> site);
-    return site;
-  }
-
-  /**
-   * Checks the nodes periodically, even if no console page is open; see {@link AlertAges}.
-   *
-   * @param site supplies the console; it is not called until well after the node has started
-   */
-  public static void checkPeriodically(HttpRuntime runtime, Supplier<ConsoleSite> site) {
-    runtime
-        .system()
-        .scheduler()
-        .scheduleWithFixedDelay(
-            AlertAges.CHECK_INTERVAL,
-            AlertAges.CHECK_INTERVAL,
-            () -> runtime.executor().execute(() -> site.get().checkNodes()),
-            runtime.system().executionContext());
-  }
-
-  private void checkNodes() {
-    fresh()
-        .thenCompose(
-            known ->
-                metered(HttpRequest.create(), own -> views.checkNodes(own, !gate.wantsTokens())))
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                LOG.debug("cannot check the nodes; will retry", failure);
-              }
-            });
+            config,
+            upstream,
+            new Forwarding(List.of()),
+            upstream,
+            upstream::cluster,
+            () -> !upstream.cluster().leader().isEmpty()),
+        Optional.empty(),
+        client);
   }
 
   private ConsoleSite(

@@ -41,12 +41,6 @@ final class HealthMonitor {
         : ages.addTo(found, now); // only an unrestricted caller sees all alerts
   }
 
-  /** Records the alerts of a complete snapshot, without starting a consistency check. */
-  void observe(ClusterCounters snapshot, ClusterResponse members) {
-    Instant now = Instant.now();
-    ages.addTo(HealthAlerts.of(snapshot, members, lastCheck.get().unbalanced(), now), now);
-  }
-
   /**
    * Periodically runs the nodes' consistency check while a page is open. Returns the latest result
    * without waiting for the next one.

@@ -2,7 +2,6 @@ package io.herald.console;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import akka.http.javadsl.model.HttpRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.broker.stats.Count;
@@ -285,19 +284,6 @@ final class Views {
                 topic -> -topic.publishedPerSecond() - topic.finishedPerSecond()))
         .limit(BUSIEST)
         .toList();
-  }
-
-  /**
-   * Checks for problems in the background, so that the next user sees how long they have lasted.
-   *
-   * @param mayAskOthers whether other nodes can be queried without a token
-   */
-  CompletionStage<Void> checkNodes(HttpRequest own, boolean mayAskOthers) {
-    if (!mayAskOthers && nodes.all().size() > 1) {
-      return completedFuture(null);
-    }
-    return snapshot(new ConsoleUser(own, Caller.ANONYMOUS))
-        .thenAccept(snapshot -> health.observe(snapshot, cluster.get()));
   }
 
   /**

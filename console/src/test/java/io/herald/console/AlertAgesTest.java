@@ -26,13 +26,16 @@ class AlertAgesTest {
   @Test
   void aProblemThatStartsUnderObservationHasAnAge() {
     assertThat(look(0, disk(900))).containsExactly("Node a has only 900 MiB left.");
-    look(30, disk(800), OTHER);
+    for (int second = 30; second < 7300; second += 30) {
+      look(second, disk(800), OTHER);
+    }
     assertThat(look(7300, disk(700), OTHER))
         .containsExactly(
             "Node a has only 700 MiB left. This has lasted at least 2 hours.",
             "Node b is gone. This has lasted 2 hours.");
     look(7310);
     assertThat(look(7400, OTHER)).containsExactly(OTHER.text());
+    assertThat(look(9000, OTHER)).as("no page was open").containsExactly(OTHER.text());
   }
 
   @Test

@@ -40,13 +40,18 @@ public final class MissingSegments implements StoreCheck.Contents {
   @Override
   public void read(String persistenceId, long sequenceNr, String manifest, byte[] payload) {
     Object start =
-        persistenceId.startsWith(MANIFEST) ? ManifestState.EMPTY : CursorState.NEVER_OPENED;
+        persistenceId.startsWith(MANIFEST) ? ManifestState.EMPTY : initialCursor(persistenceId);
     Known known = states.getOrDefault(persistenceId, new Known(0, start));
     if (sequenceNr > known.sequenceNr()) {
       states.put(
           persistenceId,
           new Known(sequenceNr, apply(known.state(), read(payload, manifest), persistenceId)));
     }
+  }
+
+  /** See {@link PartitionId#cursorPersistenceId}. */
+  private static CursorState initialCursor(String id) {
+    return CursorState.startingAt(Long.parseLong(id.substring(id.lastIndexOf('|') + 1), 16));
   }
 
   private Object read(byte[] payload, String manifest) {
@@ -104,7 +109,7 @@ public final class MissingSegments implements StoreCheck.Contents {
           CURSOR + partition + "|" + channel.getKey() + "|" + Long.toHexString(channel.getValue());
       Known known = states.get(cursor);
       CursorState state =
-          known != null && known.state() instanceof CursorState stored && stored.isOpen()
+          known != null && known.state() instanceof CursorState stored
               ? stored
               : CursorState.startingAt(channel.getValue());
       finishedTo = Math.min(finishedTo, state.ackFloor());

@@ -42,6 +42,9 @@ public final class TopicHeap {
   /** Heap size of one channel, per partition. */
   static final long CHANNEL_BYTES = 15 << 10;
 
+  /** In a smaller heap, everything counts twice, because the node itself takes 25 MiB of it. */
+  private static final long SMALL_HEAP_BYTES = 120 << 20;
+
   /** Recounts become rarer with every this many topics, because they take longer. */
   private static final int TOPICS_PER_RECOUNT = 5_000;
 
@@ -90,7 +93,7 @@ public final class TopicHeap {
   public TopicHeap(BrokerStats stats, HeapBudget budget, boolean isShared) {
     this.stats = stats;
     this.budget = budget;
-    this.weight = isShared ? 2 : 1;
+    this.weight = isShared || Runtime.getRuntime().maxMemory() < SMALL_HEAP_BYTES ? 2 : 1;
   }
 
   /**

@@ -33,7 +33,7 @@ import java.util.function.Consumer;
  * Stores the progress of a channel on one partition: which messages are finished, and how often the
  * others were delivered. Changes are batched and flushed at most once per interval, one flush at a
  * time. For a volatile channel nothing is stored, and flushes succeed immediately. Runs in its
- * {@link Channel}.
+ * {@link Channel}. The log is created by the first change.
  *
  * <p>A write is valid only if this node still owns the partition when it completes, because another
  * node may have loaded the cursor in the meantime. While ownership is uncertain, changes are held
@@ -68,7 +68,6 @@ final class ChannelCursor {
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
   private CursorState opened;
-  private boolean isNew;
   private long tail;
   private boolean isFlushing;
   private boolean hasPartFailed; // of the flush in progress
@@ -99,35 +98,19 @@ final class ChannelCursor {
   void open(long logTail) {
     tail = logTail;
     Consumer<EventKeeper.Reply<CursorState>> replies = EventKeeper.replies(context, Answered::new);
+    CursorState initial = CursorState.startingAt(start.startOffset());
     if (persistenceId.isEmpty()) {
-      isNew = true;
-      replies.accept(new EventKeeper.Recovered<>(CursorState.NEVER_OPENED.apply(start)));
+      replies.accept(new EventKeeper.Recovered<>(initial.apply(start)));
       return;
     }
     kept =
         KeptState.outlivingLease(
             context.spawn(
                 EventKeeper.durable(
-                    persistenceId,
-                    plugins,
-                    CursorState.NEVER_OPENED,
-                    this::apply,
-                    SNAPSHOTS,
-                    replies),
+                    persistenceId, plugins, initial, CursorState::apply, SNAPSHOTS, replies),
                 "cursor",
                 DispatcherSelector.sameAsParent()),
             ownership);
-  }
-
-  /** A failed fsync can erase the opening, which would then be repeated and undo a later seek. */
-  private CursorState apply(CursorState state, CursorEvent event) {
-    return (event instanceof CursorSeeked && !state.isOpen() ? state.apply(start) : state)
-        .apply(event);
-  }
-
-  /** Whether the store had no cursor, which means that the channel has just been created. */
-  boolean isNew() {
-    return isNew;
   }
 
   /**
@@ -145,8 +128,7 @@ final class ChannelCursor {
 
   private void recovered() {
     CursorState state = kept.state();
-    if (!state.isOpen()) {
-      isNew = true;
+    if (start.replayedTo() > state.replayedTo()) { // the manifest has only the start offset
       open(start);
     } else if (state.readTo() > tail) {
       // A power failure lost messages that this cursor had already read. New messages reuse their

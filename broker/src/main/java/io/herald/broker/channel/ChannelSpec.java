@@ -9,6 +9,7 @@ import io.herald.protocol.name.ChannelName;
  *
  * @param startOffset first offset of a new channel
  * @param replayedTo end of the retained messages that a new channel replays; 0 if it replays none
+ * @param isNew whether it has just been created, so that its backlog counts as received
  * @param isVolatile whether its progress is held only in memory
  * @param isOrdered whether its topic is ordered, which makes partition order the default
  * @param restores the partition's restores; the channel skips the gaps that they left
@@ -18,6 +19,7 @@ public record ChannelSpec(
     ChannelName name,
     long startOffset,
     long replayedTo,
+    boolean isNew,
     boolean isVolatile,
     boolean isOrdered,
     Restores restores) {

@@ -466,8 +466,8 @@ final class Publishing {
     final ActorRef<PartitionProtocol.Command> partition;
     final Ticket ticket;
     private byte[] array;
-    private int[] froms = new int[32];
-    private int[] lengths = new int[32];
+    private int[] froms = new int[2];
+    private int[] lengths = new int[2];
     int count;
     int bodyBytes;
     private long[] deferredIndexes = new long[0];
@@ -497,8 +497,8 @@ final class Publishing {
     public void body(byte[] source, int from, int length) {
       array = source;
       if (count == froms.length) {
-        froms = Arrays.copyOf(froms, 2 * count);
-        lengths = Arrays.copyOf(lengths, 2 * count);
+        froms = Arrays.copyOf(froms, 4 * count);
+        lengths = Arrays.copyOf(lengths, 4 * count);
       }
       froms[count] = from;
       lengths[count] = length;

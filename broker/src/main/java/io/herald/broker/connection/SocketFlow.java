@@ -70,7 +70,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private static final int RECEIVE_BYTES_SHORT = 4 * 1024;
 
   /** The maximum size of one socket read. */
-  static final int RECEIVE_BYTES_MAX = 64 * 1024;
+  static final int RECEIVE_BYTES_MAX = 256 * 1024;
 
   /** How long a peer may take to read the last frames. */
   private static final long LINGER_MILLIS = 5000;
@@ -135,9 +135,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   /**
-   * Reads small chunks while client memory is half full, because many clients may have to wait. It
-   * also does so when there are very many connections, because with io_uring even an idle
-   * connection holds a read buffer.
+   * Reads small chunks while client memory is half full, because many clients may have to wait.
+   * Otherwise the connections divide their budget, because with io_uring even an idle one holds a
+   * read buffer.
    */
   private static final class LowMemoryHandle extends DelegatingHandle implements ExtendedHandle {
     private final ExtendedHandle usual;
@@ -157,9 +157,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       if (ClientMemory.ofThisProcess().isHalfFull()) {
         return Math.min(RECEIVE_BYTES_SHORT, usual.guess());
       }
-      return HeapBudget.CONNECTIONS.borrowedBytes() > 0
-          ? Math.min(ConnectionMemory.CONNECTION_BYTES, usual.guess())
-          : usual.guess();
+      HeapBudget all = HeapBudget.CONNECTIONS;
+      long shares = Math.max(1, all.bytesMax() / Math.max(1, all.bytes()));
+      return (int) Math.min(shares * ConnectionMemory.CONNECTION_BYTES, usual.guess());
     }
 
     @Override

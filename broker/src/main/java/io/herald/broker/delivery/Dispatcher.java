@@ -195,9 +195,9 @@ final class Dispatcher {
   }
 
   void limit(ConsumerShare consumer, int limit) {
-    count(consumer, -1);
+    int before = consumer.spare();
     consumer.limit = limit;
-    count(consumer, 1);
+    recount(consumer, before);
   }
 
   void ready(long id, int count, boolean isReadyElsewhere) {
@@ -390,24 +390,22 @@ final class Dispatcher {
   }
 
   private void update(ConsumerShare consumer, int readyCount, int inFlight, boolean held) {
-    count(consumer, -1);
+    int before = consumer.spare();
     consumer.readyCount = readyCount;
     consumer.inFlight = inFlight;
     consumer.held = held;
-    count(consumer, 1);
+    recount(consumer, before);
   }
 
-  /** Adds a consumer's capacity to the totals (1), or subtracts it (-1). */
-  private void count(ConsumerShare consumer, int sign) {
-    int change = sign * consumer.spare();
-    spare += change;
+  /** Updates the totals after a consumer's capacity has changed. */
+  private void recount(ConsumerShare consumer, int before) {
+    int after = consumer.spare();
     Ring ring = consumer.ring;
-    ring.spare += change;
-    ring.openCount += Integer.signum(change);
-    if (change > 0) {
-      ring.open[consumer.slot >> 6] |= 1L << consumer.slot;
-    } else {
-      ring.open[consumer.slot >> 6] &= ~(1L << consumer.slot);
+    spare += after - before;
+    ring.spare += after - before;
+    if ((before > 0) != (after > 0)) {
+      ring.openCount += after > 0 ? 1 : -1;
+      ring.open[consumer.slot >> 6] ^= 1L << consumer.slot;
     }
   }
 

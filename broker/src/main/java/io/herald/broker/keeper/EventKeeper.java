@@ -302,6 +302,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     Writer(ActorContext<WriteEvents<E>> context) {
       super(persistenceId, WAIT_FOR_STOP);
       this.context = context;
+      context.setLoggerName(EventKeeper.class); // Akka would walk the stack to find one
     }
 
     @Override

@@ -4,6 +4,7 @@ import akka.Done;
 import akka.pattern.StatusReply;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
@@ -18,6 +19,8 @@ final class HeldMessages {
   private final PartitionLog log;
   private final Runnable released;
   private long from = NOT_HELD;
+  private boolean isReleaseWritten; // by the latest write, although messages are still held
+  private int pendingHolds;
 
   /** Runs {@code released} whenever messages are no longer held. */
   HeldMessages(PartitionLog log, Runnable released) {
@@ -43,17 +46,41 @@ final class HeldMessages {
 
   /** Holds all further messages. */
   void hold() {
-    if (!isHolding()) {
-      from = log.tail();
-      store(() -> {});
+    if (!isHolding() || isReleaseWritten) {
+      from = releasedTo();
+      pendingHolds++;
+      store(() -> pendingHolds--);
     }
   }
 
-  /** Releases all messages, and holds no further ones. */
+  /** Whether a hold is not stored yet. New messages must wait, or a crash would release them. */
+  boolean isPending() {
+    return pendingHolds > 0;
+  }
+
+  /** Releases all messages, and holds no further ones. No {@link #persist} may be in progress. */
   void release() {
-    if (isHolding()) {
+    if (isReleaseWritten) {
+      isReleaseWritten = false;
+      from = NOT_HELD;
+      released.run();
+    } else if (isHolding()) {
       moveTo(NOT_HELD, () -> {});
     }
+  }
+
+  /**
+   * Writes other events to the manifest.
+   *
+   * @param releases whether a {@link #release} is expected to follow, and should share this write
+   */
+  void persist(List<ManifestEvent> events, boolean releases, Runnable stored, Runnable failed) {
+    List<ManifestEvent> all = new ArrayList<>(events);
+    if (isReleaseWritten || (releases && isHolding())) { // a retry repeats the release
+      all.add(ManifestEvent.MessagesReleased.INSTANCE);
+      isReleaseWritten = true;
+    }
+    log.persist(all, stored, failed);
   }
 
   /** Releases the messages below an offset, and returns their number. */
@@ -85,6 +112,7 @@ final class HeldMessages {
 
   /** A retry may follow newer writes, so it rereads the state. */
   private void store(Runnable stored) {
+    isReleaseWritten = false;
     ManifestEvent event =
         isHolding()
             ? new ManifestEvent.MessagesHeld(from)

@@ -34,6 +34,9 @@ final class PartitionChannel {
   /** Whether it starts among older messages, where a deleted channel may have left its cursor. */
   final boolean startsInHistory;
 
+  /** See {@link ChannelSpec#isNew}. */
+  boolean isNew;
+
   final UnusedChannel unused = new UnusedChannel(NodeClock.millis());
 
   /** The channel's persisted ack floor; written by the channel. */

@@ -20,6 +20,7 @@ final class TailCache {
   private final long messagesMax; // applies in addition to the budget
   private final boolean isOnlyCopy; // if so, the newest batch must be retained
   private long bytes;
+  private long countedBytes; // see HeapBudget.recountChannel
   private long messages;
 
   TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
@@ -39,7 +40,7 @@ final class TailCache {
       dropOldest();
     }
     // Excludes this cache's own batch, which may be larger than the whole budget.
-    boolean isTooMuch = budget.effectiveBytes(0) - bytes > budget.bytesMax();
+    boolean isTooMuch = budget.effectiveBytes(0) - countedBytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();
     }
@@ -128,9 +129,8 @@ final class TailCache {
   }
 
   private void account(MessageBatch batch, int sign) {
-    long heapBytes = sign * batch.heapBytes();
-    bytes += heapBytes;
+    bytes += sign * batch.heapBytes();
     messages += (long) sign * batch.count();
-    budget.add(heapBytes);
+    countedBytes = budget.recountChannel(countedBytes, bytes);
   }
 }

@@ -428,7 +428,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private void writeNext() {
     if (phase != Phase.ACTIVE) {
       handOffIfIdle();
-    } else if (!appends.isEmpty() && log.isWritable() && !waitsForSpace && hasRoom()) {
+    } else if (!appends.isEmpty()
+        && log.isWritable()
+        && !channels.isHoldPending()
+        && !waitsForSpace
+        && hasRoom()) {
       MessageBatch batch = appends.nextBatch(log.tail(), NodeClock.nanos());
       SegmentState stored = batch == null ? null : log.write(batch);
       if (stored != null) {
@@ -535,6 +539,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       rejectIfUnreadable(unreadable.reason());
     } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
       reject("the message log cannot be written"); // otherwise they could wait a very long time
+    }
+    if (reply.isFailure() && channels.isHoldPending() && phase == Phase.ACTIVE) {
+      stats.add(REFUSED, appends.rejectUnless("the message log cannot be written", any -> false));
     }
     writeNext();
     purgeIfIdle();

@@ -114,7 +114,8 @@ class BatchSourceTest {
     return world.kit.spawn(
         Channel.create(
             world.shared,
-            new ChannelSpec(world.id, new ChannelName("billing"), 0, 0, true, false, Restores.NONE),
+            new ChannelSpec(
+                world.id, new ChannelName("billing"), 0, 0, true, true, false, Restores.NONE),
             new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
             new AtomicLong(),
             SoleLeader.INSTANCE,

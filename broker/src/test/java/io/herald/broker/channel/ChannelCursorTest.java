@@ -158,23 +158,12 @@ class ChannelCursorTest {
   }
 
   @Test
-  void aNewCursorOpensAtTheStartOffset() {
+  void aNewCursorOpensAtTheStartOffsetAndStoresNothing() {
     Life life = start(42, 100);
     assertThat(life.state()).isEqualTo(CursorState.startingAt(42));
     assertThat(life.progress.get()).isEqualTo(42);
-    assertThat(life.cursor.isNew()).isTrue();
+    assertThat(JOURNAL.persistedInStorage(id)).isEmpty();
     life.stop();
-  }
-
-  @Test
-  void aCursorThatWasOpenedBeforeIgnoresTheStartOffset() {
-    Life first = start(42, 100);
-    first.state();
-    first.stop();
-    Life second = start(99, 100);
-    assertThat(second.state()).isEqualTo(CursorState.startingAt(42));
-    assertThat(second.cursor.isNew()).as("its backlog would count as received").isFalse();
-    second.stop();
   }
 
   @Test

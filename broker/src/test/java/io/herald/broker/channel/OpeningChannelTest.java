@@ -54,7 +54,7 @@ class OpeningChannelTest {
         world.kit.spawn(
             Channel.create(
                 world.shared,
-                new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE),
+                new ChannelSpec(world.id, NAME, 0, 0, true, false, false, Restores.NONE),
                 new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,

@@ -165,7 +165,7 @@ class TimelineRecorderTest {
         kit.spawn(
             Channel.create(
                 world.shared,
-                new ChannelSpec(world.id, NAME, 0, 0, false, false, Restores.NONE),
+                new ChannelSpec(world.id, NAME, 0, 0, true, false, false, Restores.NONE),
                 new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,

@@ -104,6 +104,57 @@ class FailingJournalTest {
   }
 
   @Test
+  void aPartitionAndEachChannelCostOneWrite() {
+    List<String> writes = new CopyOnWriteArrayList<>();
+    journal.withPolicy(
+        (id, operation) -> {
+          if (operation instanceof WriteEvents) {
+            writes.add(operation.toString());
+          }
+          return ProcessingSuccess.getInstance();
+        });
+    PartitionWorld world = world(Limits.WIDE);
+    world.start(false);
+    world.open("c");
+    world.open("d");
+    world.subscribe("d", 60_000);
+    world.drain();
+    assertThat(writes).hasSize(3);
+  }
+
+  @Test
+  void noMessageIsAcknowledgedBeforeItsHoldIsStored() {
+    PartitionWorld world = world(Limits.WIDE);
+    world.start(false, "c");
+    journal.withPolicy(
+        (id, operation) ->
+            id.startsWith("manifest|") ? StorageFailure.create() : ProcessingSuccess.getInstance());
+    world.apply(new PauseTopic(true));
+    world.append(0, List.of("a crash would release it"));
+    world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
+  }
+
+  @Test
+  void aPauseWhileTheFirstChannelIsBeingStoredSurvivesARestart() {
+    PartitionWorld world = world(Limits.WIDE);
+    world.start(false);
+    world.publish("one");
+    CompletableFuture<Done> allowed = new CompletableFuture<>();
+    journal.withPolicy(
+        (id, operation) -> {
+          allowed.join();
+          return ProcessingSuccess.getInstance();
+        });
+    world.send(new CreateChannel(new ChannelName("c"), List.of()));
+    world.send(new PauseTopic(true));
+    allowed.complete(Done.getInstance());
+    world.publish("two");
+    world.stop();
+    world.start(true, "c");
+    world.subscribe("c", 60_000).ready(9).expectNothing();
+  }
+
+  @Test
   void statisticsWaitForAChannelThatIsLoadingItsCursor() throws Exception {
     PartitionWorld world = world(Limits.WIDE);
     world.start(false);

@@ -109,6 +109,18 @@ class TopicPartitionTest {
   }
 
   @Test
+  void aBacklogCountsAsReceivedOnceAlthoughTheChannelHasNoCursor() {
+    world.publish("held");
+    world.open("c");
+    world.subscribe("c", LONG);
+    assertThat(world.stats("c").value(MESSAGES)).isEqualTo(1);
+    world.stop();
+    world.start(false, "c");
+    assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("held");
+    assertThat(world.stats("c").value(MESSAGES)).isEqualTo(1);
+  }
+
+  @Test
   void aRestartRedeliversOnlyUnfinishedMessages() {
     world.open("c");
     TestConsumer c = world.subscribe("c", LONG).ready(9);

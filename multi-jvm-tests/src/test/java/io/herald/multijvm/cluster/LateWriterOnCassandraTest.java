@@ -107,7 +107,7 @@ class LateWriterOnCassandraTest {
                   EventKeeper.durable(
                       ID,
                       CassandraConfig.PLUGINS,
-                      CursorState.NEVER_OPENED,
+                      CursorState.startingAt(0),
                       CursorState::apply,
                       replies::add),
                   "cursor" + cursors++,

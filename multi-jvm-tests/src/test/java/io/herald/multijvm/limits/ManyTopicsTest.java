@@ -33,7 +33,7 @@ class ManyTopicsTest {
       assertThat(http.post("/topic/create?topic=orders").status()).isEqualTo(200);
       assertThat(http.post("/channel/create?topic=orders&channel=billing").status()).isEqualTo(200);
       for (String topic : List.of("large", "larger")) { // use up most of the topic memory
-        assertThat(http.post("/topic/create?partition_num=570&topic=" + topic).status())
+        assertThat(http.post("/topic/create?partition_num=285&topic=" + topic).status())
             .isEqualTo(200);
       }
       int created = 0;
@@ -42,7 +42,7 @@ class ManyTopicsTest {
         created++;
         answer = http.post("/topic/create?topic=topic" + created);
       }
-      assertThat(created).as("the rest of the budget, and one minimum").isBetween(170, 250);
+      assertThat(created).as("the rest of the budget, and one minimum").isBetween(85, 125);
       assertThat(answer.text()).contains(REFUSAL);
       assertThat(http.post("/channel/create?topic=orders&channel=new").text()).contains(REFUSAL);
       assertThat(node.logged(REFUSAL)).isNotEmpty();

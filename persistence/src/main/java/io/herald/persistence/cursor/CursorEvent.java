@@ -15,8 +15,8 @@ public sealed interface CursorEvent {
   }
 
   /**
-   * The channel was created; it starts reading at {@code startOffset}, which the partition has
-   * recorded.
+   * The channel was created and replays retained messages. Other channels store no such event,
+   * because the manifest has their {@code startOffset}.
    *
    * @param replayedTo see {@link CursorState}
    * @param seekCount the initial {@link CursorState.Seeks#count}

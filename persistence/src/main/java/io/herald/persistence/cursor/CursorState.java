@@ -15,10 +15,10 @@ import java.util.Objects;
 
 /**
  * The durable state of a channel on one partition. Immutable, so that a replay onto {@link
- * #NEVER_OPENED} always gives the same result. The cost of applying a flush depends on its own
+ * #startingAt} always gives the same result. The cost of applying a flush depends on its own
  * changes, not on the number of unfinished messages.
  *
- * @param ackFloor every offset below it is finished; -1 = the cursor was never opened
+ * @param ackFloor every offset below it is finished
  * @param acked finished offsets above {@code ackFloor}, including messages that were canceled
  *     before they were read, and parked ones
  * @param readTo the first offset never read at the last flush
@@ -74,9 +74,6 @@ public record CursorState(
    */
   private static final int UNKNOWN_MAX = 100_000;
 
-  public static final CursorState NEVER_OPENED =
-      new CursorState(-1, OffsetRanges.EMPTY, -1, PendingMessages.EMPTY);
-
   /** A cursor without numbered flushes. */
   public CursorState(
       long ackFloor,
@@ -113,10 +110,6 @@ public record CursorState(
   private CursorState replayingTo(long offset) {
     return new CursorState(ackFloor, acked, readTo, pending, retired, Math.max(replayedTo, offset))
         .parking(parked);
-  }
-
-  public boolean isOpen() {
-    return ackFloor >= 0;
   }
 
   /** Messages that were read and not finished at the last flush, except parked ones. */

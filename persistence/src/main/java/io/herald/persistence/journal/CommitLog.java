@@ -481,7 +481,7 @@ final class CommitLog {
    *     checksum        4  CRC32C of the body
    * </pre>
    */
-  record Group(long number, List<PlacedBatch> placements) {
+  record Group(long number, List<PlacedBatch> placements, long bodyBytes) {
     static final int CHECKSUM_BYTES = 4;
 
     /** Size of an entry without its name and its records. */
@@ -521,7 +521,11 @@ final class CommitLog {
           : null;
     }
 
-    private long bodyBytes() {
+    Group(long number, List<PlacedBatch> placements) {
+      this(number, placements, bytesOf(placements));
+    }
+
+    private static long bytesOf(List<PlacedBatch> placements) {
       long bytes = 0;
       for (PlacedBatch placement : placements) {
         bytes += ENTRY_BYTES + placement.log().directoryName().length + placement.bytes();

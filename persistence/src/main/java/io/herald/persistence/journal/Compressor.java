@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compresses sealed logs on one background thread, oldest first. It looks at every sealed log once
- * at startup, and afterward only at logs that change. Its state is derived from the local files, so
- * it works the same on a leader, on a follower and after a crash.
+ * Compresses sealed logs in the background, oldest first. It looks at every sealed log once at
+ * startup, and afterward only at logs that change. Its state is derived from the local files, so it
+ * works the same on a leader, on a follower and after a crash.
  *
  * <pre>
  * changed log ─► Policy ─► sealed logs ─► measured ─► queue ─► delay ─► {@link LogCompression}
@@ -42,6 +42,10 @@ public final class Compressor implements Compression {
   private static final long REST_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
   private static final long REST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
+  /** The most logs to compress at once: one for each of the event loops that fill them. */
+  private static final int PARALLELISM =
+      Math.max(1, Math.min(8, Runtime.getRuntime().availableProcessors() / 2));
+
   /** Decides which logs to compress. Unless noted, it is called on one thread and may block. */
   public interface Policy {
     /** Whether this policy reads the log's events. Called for each write, on any thread. */
@@ -55,7 +59,7 @@ public final class Compressor implements Compression {
      */
     List<String> changed(String persistenceId) throws IOException;
 
-    /** Whether a sealed log may be compressed. */
+    /** Whether a sealed log may be compressed. Calls may overlap, but not with {@link #changed}. */
     boolean isEnabled(String persistenceId);
   }
 
@@ -63,6 +67,7 @@ public final class Compressor implements Compression {
 
   private final EmbeddedStore store;
   private final LogCompression files;
+  private final FsyncThreads workers = new FsyncThreads("herald-store-compress", PARALLELISM);
   private final Map<String, Optional<LogCompression.Size>> sealedSizes = new ConcurrentHashMap<>();
   private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1));
   private volatile Policy policy; // null until started
@@ -230,7 +235,19 @@ public final class Compressor implements Compression {
       timer = NodeRuntime.current().schedule(nanos, this::wake);
       return null;
     }
-    return () -> attempt(oldest, () -> compress(oldest));
+    List<Job> due =
+        queue.values().stream().limit(PARALLELISM).filter(job -> nanosUntil(job) <= 0).toList();
+    return () -> compressAll(due);
+  }
+
+  /** Each log needs a temporary file, so a low disk takes only the first. */
+  private void compressAll(List<Job> jobs) {
+    boolean fit = DiskSpace.of(store).freeBytes() > 2 * jobs.stream().mapToLong(Job::bytes).sum();
+    workers.runAll(
+        jobs.stream()
+            .limit(fit ? jobs.size() : 1)
+            .<Runnable>map(job -> () -> attempt(job))
+            .toList());
   }
 
   private long nanosUntil(Job job) {
@@ -291,11 +308,11 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Runs a task. If it fails, its job is retried after the others. */
-  private void attempt(Job job, EventLog.FileTask task) {
+  /** If a job fails, it is retried after the others. */
+  private void attempt(Job job) {
     long begun = NodeClock.monotonicNanos();
     try {
-      task.run();
+      compress(job);
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
       if (!isClosed) {
         failed(job, e, NodeClock.monotonicNanos() - begun);
@@ -358,6 +375,7 @@ public final class Compressor implements Compression {
     if (running != null) {
       CommitStage.stop(running);
     }
+    workers.close();
   }
 
   /**

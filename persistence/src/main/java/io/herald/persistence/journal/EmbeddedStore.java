@@ -83,6 +83,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             before,
             storage,
             new FileHandles(storage, settings.openFilesMax()),
+            new LogDirectories.Parent(),
             new RepairReport.Collector(damaged),
             damaged,
             monitor,

@@ -47,6 +47,7 @@ final class EventLog {
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
   private volatile boolean directoryDurable;
+  private volatile long journalVersion; // one that has this directory
   private volatile boolean closed; // purged, or never written to
   private volatile boolean isReplaced; // by a copy from another node
 
@@ -65,6 +66,7 @@ final class EventLog {
     this.writtenSequenceNr = recovered.highestSequenceNr();
     LogFile newest = files.isEmpty() ? null : files.get(files.size() - 1);
     this.active = newest == null || newest.isSealed() ? null : newest;
+    this.journalVersion = context.journal().version();
     this.directoryDurable = active != null && active.isNameDurable();
   }
 
@@ -158,10 +160,15 @@ final class EventLog {
     if (file.isCreated()) {
       return context.handles().open(file.path());
     }
+    createDirectory();
+    return context.handles().create(file.path());
+  }
+
+  private void createDirectory() throws IOException {
     if (!Files.isDirectory(directory)) {
       LogDirectories.create(context.storage(), directory, persistenceId);
+      journalVersion = context.journal().changed();
     }
-    return context.handles().create(file.path());
   }
 
   /** Removes the leftovers of failed writes. This must succeed before the next write. */
@@ -433,9 +440,7 @@ final class EventLog {
             || Files.exists(file.path())) {
           return false;
         }
-        if (!Files.isDirectory(directory)) {
-          LogDirectories.create(context.storage(), directory, persistenceId);
-        }
+        createDirectory();
         Files.move(compressed, file.path(), StandardCopyOption.ATOMIC_MOVE);
         files = with(file);
         writtenSequenceNr = summary.lastSequenceNr();
@@ -492,7 +497,8 @@ final class EventLog {
       if (!file.isNameDurable()) {
         context.storage().syncDirectory(directory);
         if (!directoryDurable) {
-          LogDirectories.makeDurable(context.storage(), directory, persistenceId);
+          LogDirectories.syncId(context.storage(), directory, persistenceId);
+          context.journal().sync(journalVersion, context.storage(), directory.getParent());
           directoryDurable = true;
         }
         file.markNameDurable();
@@ -837,6 +843,7 @@ final class EventLog {
       CleanMark before,
       Storage storage,
       FileHandles handles,
+      LogDirectories.Parent journal,
       RepairReport.Collector repairs,
       DamagedLogs damaged,
       StoreMonitor monitor,

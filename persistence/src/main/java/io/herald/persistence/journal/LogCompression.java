@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces the files of a log with {@link CompressedFile}s. Blocking; one thread at a time.
+ * Replaces the files of a log with {@link CompressedFile}s. Blocking; one thread per log.
  *
  * <ol>
  *   <li>The original is sealed and fsynced, so that neither the commit log nor a failed fsync has

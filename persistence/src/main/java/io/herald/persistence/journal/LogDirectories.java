@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /**
@@ -41,9 +42,8 @@ final class LogDirectories {
     file.writeFully(ByteBuffer.wrap(id), 0);
   }
 
-  /** Makes the directory of a persistence ID durable, but not its files. */
-  static void makeDurable(Storage storage, Path directory, String persistenceId)
-      throws IOException {
+  /** Makes the ID file durable, if there is one. The caller fsyncs the parent directory. */
+  static void syncId(Storage storage, Path directory, String persistenceId) throws IOException {
     if (EscapedName.isAbbreviated(directory.getFileName().toString())) {
       try (Storage.File file = storage.open(directory.resolve(EscapedName.ID_FILE))) {
         writeId(file, persistenceId); // an earlier fsync may have failed
@@ -51,7 +51,30 @@ final class LogDirectories {
       }
       storage.syncDirectory(directory);
     }
-    storage.syncDirectory(directory.getParent());
+  }
+
+  /** A parent directory, in which one fsync covers all earlier entries. Thread-safe. */
+  static final class Parent {
+    private final AtomicLong version = new AtomicLong(1); // an earlier run may have left entries
+    private final AtomicLong durableVersion = new AtomicLong();
+
+    /** Call this after an entry was created. Returns the first version that has it. */
+    long changed() {
+      return version.incrementAndGet();
+    }
+
+    long version() {
+      return version.get();
+    }
+
+    /** Makes the entries of a version durable. */
+    void sync(long wanted, Storage storage, Path path) throws IOException {
+      if (durableVersion.get() < wanted) {
+        long covered = version.get();
+        storage.syncDirectory(path);
+        durableVersion.accumulateAndGet(covered, Math::max);
+      }
+    }
   }
 
   /** All persistence IDs that have a directory here. */

@@ -52,13 +52,13 @@ import scala.jdk.javaapi.CollectionConverters;
  */
 final class LogRecord {
   private final Header header;
-  private final List<byte[]> names;
+  private final byte[][] names;
   private final ByteBuffer[] payload;
 
   /** The serialized parts of an event without its payload; empty if absent. */
   record Names(byte[] manifest, byte[] writer, byte[] adapter, byte[] metadata) {
-    private List<byte[]> inOrder() {
-      return List.of(manifest, writer, adapter, metadata);
+    private byte[][] inOrder() {
+      return new byte[][] {manifest, writer, adapter, metadata};
     }
   }
 
@@ -90,8 +90,14 @@ final class LogRecord {
             checksum());
   }
 
+  private LogRecord(Header header, Names names, ByteBuffer payload) {
+    this.header = header;
+    this.names = names.inOrder();
+    this.payload = new ByteBuffer[] {payload};
+  }
+
   private static void checkSizes(Names names, long payloadBytes) {
-    for (byte[] name : names.inOrder().subList(0, 3)) {
+    for (byte[] name : new byte[][] {names.manifest(), names.writer(), names.adapter()}) {
       if (name.length > Header.NAME_BYTES_MAX) {
         throw new IllegalArgumentException(
             "the manifest or writer ID of an event is longer than 65535 bytes");
@@ -105,7 +111,9 @@ final class LogRecord {
 
   private int checksum() {
     var crc = new CRC32C();
-    names.forEach(crc::update);
+    for (byte[] name : names) {
+      crc.update(name);
+    }
     for (ByteBuffer part : payload) {
       crc.update(part.duplicate());
     }
@@ -134,7 +142,9 @@ final class LogRecord {
    */
   void encode(ByteBuffer target, int remaining, long salt) {
     header.encode(target, remaining, salt);
-    names.forEach(target::put);
+    for (byte[] name : names) {
+      target.put(name);
+    }
     for (ByteBuffer part : payload) {
       target.put(part.duplicate());
     }
@@ -155,13 +165,7 @@ final class LogRecord {
             bytes(source, header.metadataBytes()));
     ByteBuffer payload = source.slice(source.position(), header.payloadBytes());
     source.position(source.position() + header.payloadBytes());
-    return new LogRecord(
-        header.sequenceNr(),
-        header.timestamp(),
-        header.remaining(),
-        header.serializerId(),
-        names,
-        new ByteBuffer[] {payload});
+    return new LogRecord(header, names, payload);
   }
 
   private static byte[] bytes(ByteBuffer source, int count) {
@@ -184,8 +188,13 @@ final class LogRecord {
    * The records of one persistence ID that are written together, in order.
    *
    * @param writes one list per atomic write, which is stored completely or not at all
+   * @param recordBytes the size of the records in a file
    */
-  record Batch(String persistenceId, List<List<LogRecord>> writes) {
+  record Batch(String persistenceId, List<List<LogRecord>> writes, long recordBytes) {
+    Batch(String persistenceId, List<List<LogRecord>> writes) {
+      this(persistenceId, writes, bytesOf(writes));
+    }
+
     long firstSequenceNr() {
       return writes.get(0).get(0).sequenceNr();
     }
@@ -195,8 +204,7 @@ final class LogRecord {
       return last.get(last.size() - 1).sequenceNr();
     }
 
-    /** The size of the records in a file. */
-    long recordBytes() {
+    private static long bytesOf(List<List<LogRecord>> writes) {
       long bytes = 0;
       for (List<LogRecord> write : writes) {
         for (LogRecord record : write) {

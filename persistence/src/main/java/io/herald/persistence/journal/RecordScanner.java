@@ -143,6 +143,7 @@ final class RecordScanner {
 
     private final Storage.File file;
     private final long limit;
+    private final int windowBytes;
     private final ByteBuffer own;
     private ByteBuffer window;
     private long start;
@@ -154,7 +155,8 @@ final class RecordScanner {
     ReadWindow(Storage.File file, long limit, int windowBytes) {
       this.file = file;
       this.limit = limit;
-      this.own = bufferOfThisThread(windowBytes);
+      this.windowBytes = windowBytes;
+      this.own = bufferOfThisThread(2 * windowBytes);
       this.window = own.clear().limit(0);
     }
 
@@ -190,10 +192,12 @@ final class RecordScanner {
     }
 
     private void fill(long position, int bytes) throws IOException {
-      window = bytes <= own.capacity() ? own : ByteBuffer.allocate(bytes);
-      window.clear();
+      boolean overlaps = position >= start && position < start + window.limit();
+      window.position(overlaps ? (int) (position - start) : window.limit());
+      ByteBuffer next = bytes <= own.capacity() ? own : ByteBuffer.allocate(bytes);
+      window = next.isDirect() && window.isDirect() ? own.compact() : next.clear().put(window);
       start = position;
-      int wanted = (int) Math.min(window.capacity(), limit - position);
+      int wanted = (int) Math.min(Math.max(bytes, windowBytes), limit - position);
       // Read in steps, because a heap buffer is filled through a native buffer as large as the
       // read.
       while (window.position() < wanted) {

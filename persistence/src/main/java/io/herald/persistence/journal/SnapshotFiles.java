@@ -89,7 +89,8 @@ final class SnapshotFiles {
         LogDirectories.create(storage, directory, persistenceId);
       }
       if (find(persistenceId, name -> true).isEmpty()) {
-        LogDirectories.makeDurable(storage, directory, persistenceId);
+        LogDirectories.syncId(storage, directory, persistenceId);
+        storage.syncDirectory(directory.getParent());
       }
       long sequenceNr = record.sequenceNr();
       Path temporary = directory.resolve("new.tmp");

@@ -134,7 +134,9 @@ public record TopicState(
   }
 
   public TopicSettings settings() {
-    return TopicSettings.of(config.topic().byName());
+    return config.topic().isEmpty()
+        ? TopicSettings.DEFAULTS
+        : TopicSettings.of(config.topic().byName());
   }
 
   public ChannelSettings settings(ChannelName channel) {

@@ -17,10 +17,8 @@ class CursorStateTest {
 
   @Test
   void aCursorOpensAtTheGivenOffset() {
-    assertThat(CursorState.NEVER_OPENED.isOpen()).isFalse();
-    CursorState opened = CursorState.NEVER_OPENED.apply(new CursorOpened(7, 0));
+    CursorState opened = CursorState.startingAt(0).apply(new CursorOpened(7, 0));
     assertThat(opened).isEqualTo(CursorState.startingAt(7));
-    assertThat(opened.isOpen()).isTrue();
   }
 
   @Test
@@ -106,7 +104,7 @@ class CursorStateTest {
     assertThat(replaying.apply(new CursorRewound(30)).replayedTo())
         .as("what is written there next is new")
         .isEqualTo(30);
-    assertThat(CursorState.NEVER_OPENED.apply(new CursorOpened(7, 12)).replayedTo()).isEqualTo(12);
+    assertThat(CursorState.startingAt(0).apply(new CursorOpened(7, 12)).replayedTo()).isEqualTo(12);
   }
 
   @Test

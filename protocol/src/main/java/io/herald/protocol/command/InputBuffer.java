@@ -3,6 +3,9 @@ package io.herald.protocol.command;
 import io.herald.protocol.command.CommandLine.Word;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
@@ -11,6 +14,9 @@ import java.util.Arrays;
  */
 final class InputBuffer {
   static final byte[] EMPTY = new byte[0];
+
+  private static final VarHandle INT =
+      MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.BIG_ENDIAN);
 
   /** Unused capacity is not charged, so a few bytes must not keep a large array alive. */
   private static final int SPARE_BYTES_MAX = 1 << 10;
@@ -144,10 +150,7 @@ final class InputBuffer {
   }
 
   static int int32(byte[] array, int from) {
-    return (array[from] & 0xff) << 24
-        | (array[from + 1] & 0xff) << 16
-        | (array[from + 2] & 0xff) << 8
-        | (array[from + 3] & 0xff);
+    return (int) INT.get(array, from);
   }
 
   void consumeTo(int position) {

@@ -1,5 +1,8 @@
 package io.herald.protocol.message;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -32,8 +35,11 @@ public final class MessageId {
   /** The result of {@link #decode} for an ID that is not in Herald's format. */
   public static final long NONE = -1;
 
-  private static final byte[] HEX = "0123456789abcdef".getBytes(StandardCharsets.US_ASCII);
-  private static final byte[] NIBBLES = nibbles();
+  private static final VarHandle DIGITS =
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
+
+  /** Multiplying a byte by this repeats it eight times. */
+  private static final long EACH = 0x0101010101010101L;
 
   private MessageId() {}
 
@@ -51,23 +57,16 @@ public final class MessageId {
 
   /** Writes the 16 hex digits of {@code id} to {@code target} starting at {@code at}. */
   public static void encode(long id, byte[] target, int at) {
-    for (int digit = LENGTH - 1; digit >= 0; digit--) {
-      target[at + digit] = HEX[(int) id & 15];
-      id >>>= 4;
-    }
+    DIGITS.set(target, at, digits(spread(id >>> 32)));
+    DIGITS.set(target, at + Long.BYTES, digits(spread(id & 0xffffffffL)));
   }
 
   /** Parses the ID in the 16 bytes starting at {@code at}, or returns {@link #NONE}. */
   public static long decode(byte[] source, int at) {
-    long id = 0;
-    for (int digit = 0; digit < LENGTH; digit++) {
-      int nibble = NIBBLES[source[at + digit] & 0xff];
-      if (nibble < 0) {
-        return NONE;
-      }
-      id = id << 4 | nibble;
-    }
-    return id < 0 ? NONE : id;
+    long high = (long) DIGITS.get(source, at);
+    long low = (long) DIGITS.get(source, at + Long.BYTES);
+    long id = gather(nibbles(high)) << 32 | gather(nibbles(low));
+    return id >= 0 && digits(nibbles(high)) == high && digits(nibbles(low)) == low ? id : NONE;
   }
 
   /** The ID as clients print it. */
@@ -77,12 +76,30 @@ public final class MessageId {
     return new String(digits, StandardCharsets.US_ASCII);
   }
 
-  private static byte[] nibbles() {
-    byte[] values = new byte[256];
-    java.util.Arrays.fill(values, (byte) -1);
-    for (byte value = 0; value < HEX.length; value++) {
-      values[HEX[value]] = value;
-    }
-    return values;
+  // Every PUB and FIN converts an ID, so these work on eight digits at once, one in each byte.
+
+  private static long digits(long nibbles) {
+    long letters = ((nibbles + 6 * EACH) >>> 4) & EACH;
+    return nibbles + '0' * EACH + ('a' - '0' - 10) * letters;
+  }
+
+  /** The inverse of {@link #digits}. Any other character gives an arbitrary nibble. */
+  private static long nibbles(long digits) {
+    long letters = (digits >>> 6) & EACH;
+    return ((digits & (15 * EACH)) + 9 * letters) & (15 * EACH);
+  }
+
+  /** Moves each nibble of a 32-bit number into a byte. */
+  private static long spread(long number) {
+    long shorts = (number | number << 16) & 0x0000ffff0000ffffL;
+    long bytes = (shorts | shorts << 8) & 0x00ff00ff00ff00ffL;
+    return (bytes | bytes << 4) & (15 * EACH);
+  }
+
+  /** The inverse of {@link #spread}. */
+  private static long gather(long nibbles) {
+    long bytes = (nibbles | nibbles >>> 4) & 0x00ff00ff00ff00ffL;
+    long shorts = (bytes | bytes >>> 8) & 0x0000ffff0000ffffL;
+    return (shorts | shorts >>> 16) & 0xffffffffL;
   }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.frame.FrameType;
-import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
@@ -70,18 +69,14 @@ class MessageFrameTest {
   }
 
   @Test
-  void aForeignIdIsNotDecoded() {
-    for (String foreign :
-        new String[] {
-          "0003000000000ABC", // Herald issues only lowercase IDs
-          "ffffffffffffffff",
-          "8000000000000000",
-          "000000000000000g",
-          "000000000000000 ",
-          " 00000000000000",
-        }) {
-      byte[] bytes = ByteBuffer.allocate(16).put(foreign.getBytes(US_ASCII)).array();
-      assertThat(MessageId.decode(bytes, 0)).as(foreign).isEqualTo(MessageId.NONE);
+  void everyByteAtEveryPositionIsALowercaseHexDigitOrMakesTheIdForeign() {
+    for (int n = 0; n < MessageId.LENGTH * 256; n++) {
+      byte[] bytes = "7f9a0123456bcde8".getBytes(US_ASCII);
+      bytes[n / 256] = (byte) n;
+      String text = new String(bytes, US_ASCII);
+      long id = text.matches("[0-7][0-9a-f]*") ? Long.parseLong(text, 16) : MessageId.NONE;
+      assertThat(MessageId.decode(bytes, 0)).as(text).isEqualTo(id);
+      assertThat(MessageId.toString(id)).isEqualTo("%016x".formatted(id));
     }
   }
 

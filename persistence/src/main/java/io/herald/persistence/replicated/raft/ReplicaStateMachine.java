@@ -201,7 +201,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * Applies an entry atomically: state that is stored or copied must match the last applied entry.
    */
   private synchronized CompletableFuture<Message> apply(LogEntryProto entry) {
-    ByteBuffer content = entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer();
+    ByteBuffer content =
+        entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer().slice();
     Proposal own = null;
     List<CompletableFuture<?>> all = List.of();
     try {

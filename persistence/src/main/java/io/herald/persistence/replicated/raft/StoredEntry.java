@@ -45,7 +45,8 @@ public record StoredEntry(
         entry.getTerm(),
         entry.getIndex(),
         entry.hasStateMachineLogEntry()
-            ? Optional.of(entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer())
+            ? Optional.of(
+                entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer().slice())
             : Optional.empty(),
         entry.getConfigurationEntry().getPeersList().stream()
             .map(peer -> RaftPeerId.valueOf(peer.getId()).toString())

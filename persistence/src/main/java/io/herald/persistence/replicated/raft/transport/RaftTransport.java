@@ -54,6 +54,7 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.ProtoUtils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -313,7 +314,7 @@ public final class RaftTransport
   private MessageLite answer(Kind kind, byte[] request) throws IOException {
     return switch (kind) {
       case HELLO, STATUS, ADMIN, BACKUP -> StatusExchange.answer(service, kind, request);
-      case ENTRIES, HEARTBEAT -> append(AppendEntriesRequestProto.parseFrom(request), kind);
+      case ENTRIES, HEARTBEAT -> append(request, kind);
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
       case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
@@ -323,7 +324,10 @@ public final class RaftTransport
     };
   }
 
-  private MessageLite append(AppendEntriesRequestProto request, Kind kind) throws IOException {
+  private MessageLite append(byte[] bytes, Kind kind) throws IOException {
+    var input = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
+    input.enableAliasing(true); // the entries are views of the request, not copies
+    var request = AppendEntriesRequestProto.parseFrom(input);
     Division own = division(request.getServerRequest());
     return kind == Kind.ENTRIES ? incoming.append(own, request) : incoming.heartbeat(own, request);
   }

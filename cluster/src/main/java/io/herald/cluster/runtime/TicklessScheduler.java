@@ -1,0 +1,160 @@
+package io.herald.cluster.runtime;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import akka.actor.AbstractScheduler;
+import akka.actor.Cancellable;
+import akka.actor.Scheduler;
+import akka.event.LoggingAdapter;
+import com.typesafe.config.Config;
+import java.io.Closeable;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.LongUnaryOperator;
+import scala.concurrent.ExecutionContext;
+import scala.concurrent.duration.FiniteDuration;
+import scala.util.control.NoStackTrace;
+
+/**
+ * An {@code akka.scheduler.implementation} on the JDK's timer, which sleeps until a task is due.
+ * Akka's own wakes on every tick. Due times are still rounded up to {@code
+ * akka.scheduler.tick-duration}, so that timers share wake-ups. Thread-safe.
+ */
+@SuppressWarnings("deprecation") // Akka builds its fixed-rate timers on the deprecated method
+public final class TicklessScheduler extends AbstractScheduler implements Closeable {
+  private final long tickNanos;
+  private final ScheduledThreadPoolExecutor thread;
+  private final Set<Timer> runOnClose = ConcurrentHashMap.newKeySet();
+
+  @SuppressWarnings("UnusedVariable") // Akka requires this signature
+  public TicklessScheduler(Config config, LoggingAdapter log, ThreadFactory threads) {
+    tickNanos = config.getDuration("akka.scheduler.tick-duration", NANOSECONDS);
+    thread = new ScheduledThreadPoolExecutor(1, threads, new ThreadPoolExecutor.DiscardPolicy());
+    thread.setRemoveOnCancelPolicy(true);
+    thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
+  }
+
+  @Override
+  public Cancellable scheduleOnce(FiniteDuration delay, Runnable task, ExecutionContext on) {
+    return start(delay, new Timer(task, on, null));
+  }
+
+  @Override
+  public Cancellable schedule(
+      FiniteDuration delay, FiniteDuration interval, Runnable task, ExecutionContext on) {
+    return start(delay, new Timer(task, on, due -> due + interval.toNanos()));
+  }
+
+  @Override
+  public Cancellable scheduleWithFixedDelay(
+      FiniteDuration delay, FiniteDuration pause, Runnable task, ExecutionContext on) {
+    return start(delay, new Timer(task, on, due -> System.nanoTime() + pause.toNanos()));
+  }
+
+  private Timer start(FiniteDuration delay, Timer timer) {
+    if (timer.task instanceof Scheduler.TaskRunOnClose) {
+      runOnClose.add(timer);
+    }
+    if (thread.isShutdown()) {
+      throw new IllegalStateException("cannot start a timer: the actor system has terminated");
+    }
+    timer.dueNanos = System.nanoTime() + delay.toNanos();
+    if (delay.length() > 0) {
+      timer.arm();
+    } else {
+      timer.fire();
+    }
+    return timer;
+  }
+
+  @Override
+  public double maxFrequency() {
+    return 1e9 / tickNanos;
+  }
+
+  /** Called by Akka when the actor system has terminated. */
+  @Override
+  public void close() {
+    thread.shutdown();
+    runOnClose.forEach(Timer::fire);
+  }
+
+  private final class Timer implements Cancellable {
+    final Runnable task;
+    private final ExecutionContext executor;
+    private final LongUnaryOperator nextDue; // null if it runs once
+    long dueNanos;
+    private Future<?> armed;
+    private boolean hasEnded;
+    private boolean isCanceled;
+
+    Timer(Runnable task, ExecutionContext executor, LongUnaryOperator nextDue) {
+      this.task = task;
+      this.executor = executor;
+      this.nextDue = nextDue;
+    }
+
+    synchronized void arm() {
+      if (!hasEnded) {
+        long delay = Math.min(Long.MAX_VALUE / 2, dueNanos - System.nanoTime());
+        armed =
+            thread.schedule(this::fire, delay + Math.floorMod(-dueNanos, tickNanos), NANOSECONDS);
+      }
+    }
+
+    void fire() {
+      synchronized (this) {
+        if (hasEnded) {
+          return;
+        }
+        hasEnded = nextDue == null;
+      }
+      runOnClose.remove(this);
+      try {
+        executor.execute(nextDue == null ? task : this::runAndRepeat);
+      } catch (RuntimeException failure) {
+        executor.reportFailure(failure);
+      } catch (Error fatal) { // the JDK's timer would hide it
+        Thread.currentThread()
+            .getUncaughtExceptionHandler()
+            .uncaughtException(Thread.currentThread(), fatal);
+      }
+    }
+
+    private void runAndRepeat() {
+      try {
+        task.run();
+        dueNanos = nextDue.applyAsLong(dueNanos);
+        arm();
+      } catch (RuntimeException failure) {
+        // Akka ends the timer of a stopped actor with such an exception.
+        if (!(failure instanceof NoStackTrace)) {
+          throw failure;
+        }
+      }
+    }
+
+    @Override
+    public synchronized boolean cancel() {
+      if (hasEnded) {
+        return false;
+      }
+      hasEnded = true;
+      isCanceled = true;
+      runOnClose.remove(this);
+      if (armed != null) {
+        armed.cancel(false);
+      }
+      return true;
+    }
+
+    @Override
+    public synchronized boolean isCancelled() {
+      return isCanceled;
+    }
+  }
+}
