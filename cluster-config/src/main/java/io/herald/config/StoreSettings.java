@@ -122,9 +122,10 @@ public record StoreSettings(
    * large appends would only copy them.
    */
   public int batchBytesMax() {
-    boolean awaitsFsync =
-        store == Kind.REPLICATED || (store == Kind.EMBEDDED && durability == Durability.POWER);
-    int most = awaitsFsync ? BATCH_BYTES_MAX : 192 << 10;
+    long most = store == Kind.REPLICATED ? BATCH_BYTES_MAX : 192 << 10;
+    if (store == Kind.EMBEDDED && durability == Durability.POWER) { // readers hold whole batches
+      most = Math.max(most, Math.min(BATCH_BYTES_MAX, Runtime.getRuntime().maxMemory() / 512));
+    }
     return (int) Math.min(most, segmentBytes / 4);
   }
 

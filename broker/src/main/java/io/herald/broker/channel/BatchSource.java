@@ -37,6 +37,9 @@ final class BatchSource {
    */
   private static final int AHEAD_BYTES = 64 * 1024;
 
+  /** How much of a large batch is kept while the budget is low. The rest is read again. */
+  private static final int KEPT_BYTES = 2 * AHEAD_BYTES;
+
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   /**
@@ -253,11 +256,21 @@ final class BatchSource {
   }
 
   /**
-   * Charges the batches left over from a round to the heap budget, and drops them if the budget is
-   * exceeded.
+   * Charges the batches left over from a round to the heap budget. Shortens them if the budget is
+   * low, and drops them if it is exceeded.
    */
   private void countHeld() {
     countedBytes = budget.recountChannel(countedBytes, heldBytes);
+    MessageBatch first = batches.peek();
+    if (first != null
+        && first.sizeBytes() > 2 * KEPT_BYTES
+        && first.count() > 1
+        && first.contains(ledger.readOffset())
+        && isBudgetLow(0)) {
+      clear();
+      hold(first.from(ledger.readOffset()).prefix(KEPT_BYTES).compacted());
+      countedBytes = budget.recountChannel(countedBytes, heldBytes);
+    }
     if (countedBytes > 0 && !budget.fits(0)) {
       clear();
       // If no ready consumer accepts them, rereading would not help.
@@ -265,6 +278,10 @@ final class BatchSource {
         pause();
       }
     }
+  }
+
+  private boolean isBudgetLow(long moreBytes) {
+    return budget.effectiveBytes(moreBytes) > budget.bytesMax() / 8 * 7;
   }
 
   private void pause() {
@@ -333,7 +350,7 @@ final class BatchSource {
     boolean isNeeded =
         batches.isEmpty()
             ? ledger.wantsUnread() || awaitsAge || isLate // consumers return only after a success
-            : reading != null && batches.size() == 1;
+            : reading != null && batches.size() == 1 && !isBudgetLow(heldBytes);
     if (isAsking || !hasUnread() || !isNeeded) {
       return;
     }

@@ -33,7 +33,7 @@ import java.util.function.Consumer;
  * Stores the progress of a channel on one partition: which messages are finished, and how often the
  * others were delivered. Changes are batched and flushed at most once per interval, one flush at a
  * time. For a volatile channel nothing is stored, and flushes succeed immediately. Runs in its
- * {@link Channel}. The log is created by the first change.
+ * {@link Channel}. A channel that has never had a message stores nothing.
  *
  * <p>A write is valid only if this node still owns the partition when it completes, because another
  * node may have loaded the cursor in the meantime. While ownership is uncertain, changes are held
@@ -68,6 +68,7 @@ final class ChannelCursor {
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
   private CursorState opened;
+  private CursorState unstored; // the state without events; null once there may be any
   private long tail;
   private boolean isFlushing;
   private boolean hasPartFailed; // of the flush in progress
@@ -98,16 +99,16 @@ final class ChannelCursor {
   void open(long logTail) {
     tail = logTail;
     Consumer<EventKeeper.Reply<CursorState>> replies = EventKeeper.replies(context, Answered::new);
-    CursorState initial = CursorState.startingAt(start.startOffset());
+    unstored = CursorState.startingAt(start.startOffset());
     if (persistenceId.isEmpty()) {
-      replies.accept(new EventKeeper.Recovered<>(initial.apply(start)));
+      replies.accept(new EventKeeper.Recovered<>(unstored.apply(start)));
       return;
     }
     kept =
         KeptState.outlivingLease(
             context.spawn(
                 EventKeeper.durable(
-                    persistenceId, plugins, initial, CursorState::apply, SNAPSHOTS, replies),
+                    persistenceId, plugins, unstored, CursorState::apply, SNAPSHOTS, replies),
                 "cursor",
                 DispatcherSelector.sameAsParent()),
             ownership);
@@ -126,8 +127,10 @@ final class ChannelCursor {
     return wasOpen ? null : opened;
   }
 
+  @SuppressWarnings("ReferenceEquality") // any event or snapshot gives another instance
   private void recovered() {
     CursorState state = kept.state();
+    unstored = state == unstored ? unstored : null;
     if (start.replayedTo() > state.replayedTo()) { // the manifest has only the start offset
       open(start);
     } else if (state.readTo() > tail) {
@@ -147,7 +150,19 @@ final class ChannelCursor {
   }
 
   private void open(CursorEvent event) {
-    kept.persist(List.of(event), () -> opened(kept.state()), () -> open(event));
+    append(event, () -> opened(kept.state()), () -> open(event));
+  }
+
+  private void append(CursorEvent event, Runnable onPersisted, Runnable onFailed) {
+    unstored = null;
+    kept.persist(List.of(event), onPersisted, onFailed);
+  }
+
+  /** Creates the log if there is none. Later, the disk may be too full to drain the backlog. */
+  void prepareForBacklog() {
+    if (unstored != null && kept != null && ownership.isValid()) {
+      append(start, () -> {}, () -> {});
+    }
   }
 
   private void opened(CursorState state) {
@@ -207,10 +222,9 @@ final class ChannelCursor {
     int last = parts.size() - 1;
     hasPartFailed = false;
     for (CursorAdvanced part : parts.subList(0, last)) {
-      kept.persist(List.of(part), () -> {}, () -> hasPartFailed = true);
+      append(part, () -> {}, () -> hasPartFailed = true);
     }
-    kept.persist(
-        List.of(parts.get(last)), () -> (hasPartFailed ? onFailed : onPersisted).run(), onFailed);
+    append(parts.get(last), () -> (hasPartFailed ? onFailed : onPersisted).run(), onFailed);
   }
 
   private void flushed(ChannelLedger ledger) {
@@ -270,8 +284,8 @@ final class ChannelCursor {
       done.accept(StatusReply.ack());
       return;
     }
-    kept.persist(
-        List.of(event),
+    append(
+        event,
         () -> done.accept(StatusReply.ack()),
         () -> done.accept(ifOwned(StatusReply.error("the cursor could not be stored"))));
   }
@@ -303,8 +317,8 @@ final class ChannelCursor {
       sought(ledger, seek, done);
       return;
     }
-    kept.persist(
-        List.of(new CursorSeeked(seek.offset(), ledger.readOffset(), seek.isRewind())),
+    append(
+        new CursorSeeked(seek.offset(), ledger.readOffset(), seek.isRewind()),
         () -> sought(ledger, seek, done),
         () -> {
           if (ownership.isValid()) {

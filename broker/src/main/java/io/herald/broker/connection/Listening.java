@@ -38,16 +38,21 @@ public final class Listening {
    * Starts listening. Port 0 selects a free port. A stale Unix socket left by a crashed node is
    * replaced.
    *
+   * @param readBytesMax the maximum size of one socket read
    * @param accept receives each connection on its event loop. Auto-read is disabled
    * @return the listening channel; fails if the address cannot be bound
    */
   public static CompletionStage<Channel> start(
-      ServerBootstrap server, SocketAddress address, int backlog, Consumer<Channel> accept) {
+      ServerBootstrap server,
+      SocketAddress address,
+      int backlog,
+      int readBytesMax,
+      Consumer<Channel> accept) {
     server
         .option(ChannelOption.SO_BACKLOG, backlog)
         .childOption(ChannelOption.AUTO_READ, false)
         .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
-        .childOption(ChannelOption.RECVBUF_ALLOCATOR, SocketFlow.receiveBuffers())
+        .childOption(ChannelOption.RECVBUF_ALLOCATOR, SocketFlow.receiveBuffers(readBytesMax))
         .childHandler(
             new ChannelInitializer<Channel>() {
               @Override

@@ -120,10 +120,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   /** Sizes the buffer for each socket read. Also used for HTTP ports. */
-  static AdaptiveRecvByteBufAllocator receiveBuffers() {
+  static AdaptiveRecvByteBufAllocator receiveBuffers(int bytesMax) {
     AdaptiveRecvByteBufAllocator buffers =
-        new AdaptiveRecvByteBufAllocator(
-            RECEIVE_BYTES_MIN, RECEIVE_BYTES_INITIAL, RECEIVE_BYTES_MAX) {
+        new AdaptiveRecvByteBufAllocator(RECEIVE_BYTES_MIN, RECEIVE_BYTES_INITIAL, bytesMax) {
           @Override
           @SuppressWarnings("deprecation") // the allocator API still uses the deprecated type
           public Handle newHandle() {

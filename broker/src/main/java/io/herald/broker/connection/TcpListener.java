@@ -80,6 +80,7 @@ public final class TcpListener {
             server,
             address,
             BACKLOG,
+            SocketFlow.RECEIVE_BYTES_MAX,
             socket -> {
               if (admits(limits, socket) && fits(socket, pending, context)) {
                 Runnable closer = () -> evict(socket, context);

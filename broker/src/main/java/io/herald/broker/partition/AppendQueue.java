@@ -32,6 +32,9 @@ import java.util.function.Predicate;
  * first message with that key may still be in progress.
  */
 final class AppendQueue {
+  /** The disk space to allow for a batch's metadata, and for new files. */
+  private static final int OVERHEAD_BYTES_MAX = 192 << 10;
+
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private final int partition;
@@ -62,7 +65,11 @@ final class AppendQueue {
 
   /** An upper bound for the size of the next batch; the queue must not be empty. */
   long nextBytesMax() {
-    return Math.max(batchBytesMax, waiting.getFirst().sizeBytes());
+    long bytes = OVERHEAD_BYTES_MAX;
+    for (var each = waiting.iterator(); each.hasNext() && bytes < batchBytesMax; ) {
+      bytes += each.next().sizeBytes();
+    }
+    return Math.max(Math.min(bytes, batchBytesMax), waiting.getFirst().sizeBytes());
   }
 
   /** The first append of the next batch; the queue must not be empty. */

@@ -20,7 +20,6 @@ final class TailCache {
   private final long messagesMax; // applies in addition to the budget
   private final boolean isOnlyCopy; // if so, the newest batch must be retained
   private long bytes;
-  private long countedBytes; // see HeapBudget.recountChannel
   private long messages;
 
   TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
@@ -40,7 +39,7 @@ final class TailCache {
       dropOldest();
     }
     // Excludes this cache's own batch, which may be larger than the whole budget.
-    boolean isTooMuch = budget.effectiveBytes(0) - countedBytes > budget.bytesMax();
+    boolean isTooMuch = budget.effectiveBytes(0) - bytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();
     }
@@ -129,8 +128,9 @@ final class TailCache {
   }
 
   private void account(MessageBatch batch, int sign) {
-    bytes += sign * batch.heapBytes();
+    long heapBytes = sign * batch.heapBytes();
+    bytes += heapBytes;
     messages += (long) sign * batch.count();
-    countedBytes = budget.recountChannel(countedBytes, bytes);
+    budget.add(heapBytes);
   }
 }

@@ -12,6 +12,7 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.Restores;
@@ -19,14 +20,18 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import io.herald.testkit.CapturedLog;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 
+@Isolated("fills a budget of the node")
 class BatchSourceTest {
   @TempDir private Path directory;
 
@@ -57,7 +62,34 @@ class BatchSourceTest {
     }
   }
 
-  /** Otherwise it would hold a batch of up to 256 KiB for as long as it has no consumer. */
+  @Test
+  void onlyTheStartOfALargeBatchIsKeptWhileMemoryIsLow() {
+    HeapBudget budget = HeapBudget.READ_AHEAD.of(new TopicName("orders"));
+    long taken = budget.bytesMax() - budget.bytes() - 200_000;
+    budget.add(taken);
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<ChannelProtocol.Command> channel = channel(world, partition);
+      channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
+      TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
+      channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
+      consumer.expectSubscribed();
+      consumer.ready(1);
+      ByteBuffer frames = ByteBuffer.allocate(20 * (MessageFrame.HEADER_BYTES + 50_000));
+      for (char letter = 'a'; frames.hasRemaining(); letter++) {
+        frames.put(batch(0, String.valueOf(letter).repeat(50_000)).bytes());
+      }
+      var large = MessageBatch.stamped(0, 0, 20, frames.array(), Deferrals.NONE, 1);
+      channel.tell(new ChannelProtocol.TailAdvanced(large, 20));
+
+      assertThat(consumer.consume(3)).map(body -> body.charAt(0)).containsExactly('a', 'b', 'c');
+      assertThat(nextRead(partition).offset()).isEqualTo(3);
+    } finally {
+      budget.add(-taken);
+    }
+  }
+
+  /** Otherwise it would hold a batch of up to 1 MiB for as long as it has no consumer. */
   @Test
   void aChannelWithoutConsumersKeepsNoMessagesInMemory() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {

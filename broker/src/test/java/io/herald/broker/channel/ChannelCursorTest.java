@@ -213,7 +213,7 @@ class ChannelCursorTest {
             }));
     life.finishTo(count);
     assertThat(life.stored().cursor().orElseThrow().acked().rangeCount()).isEqualTo(count / 2);
-    assertThat(JOURNAL.persistedInStorage(id)).as("the opening and three parts").hasSize(4);
+    assertThat(JOURNAL.persistedInStorage(id)).as("three parts").hasSize(3);
     life.stop();
   }
 
@@ -264,9 +264,12 @@ class ChannelCursorTest {
   void aLogThatIsLongEnoughNeedsNoEvent() {
     Life first = start(0, 80);
     first.state();
+    first.finishTo(80);
     first.stop();
     Life second = start(0, 80);
-    assertThat(second.state()).isEqualTo(CursorState.startingAt(0));
+    assertThat(second.state().ackFloor()).isEqualTo(80);
+    second.actor.tell(new Run(life -> life.cursor.prepareForBacklog()));
+    second.stored();
     assertThat(JOURNAL.persistedInStorage(id)).hasSize(1);
     second.stop();
   }

@@ -28,6 +28,7 @@ import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ChannelStats;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
@@ -109,11 +110,12 @@ class TopicPartitionTest {
   }
 
   @Test
-  void aBacklogCountsAsReceivedOnceAlthoughTheChannelHasNoCursor() {
+  void aBacklogCountsAsReceivedOnceAndCreatesTheCursor() throws Exception {
     world.publish("held");
     world.open("c");
     world.subscribe("c", LONG);
     assertThat(world.stats("c").value(MESSAGES)).isEqualTo(1);
+    Await.until("it has a log", () -> world.storedLogs().stream().anyMatch(PartitionId::isCursor));
     world.stop();
     world.start(false, "c");
     assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("held");

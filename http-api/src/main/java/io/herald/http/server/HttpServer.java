@@ -71,6 +71,7 @@ public final class HttpServer {
   private static final String BODY_RATE_MIN = "herald.http.body-rate-min";
   private static final String LOOPS = "herald.http.loops";
   private static final int CORES_PER_LOOP = 2;
+  private static final int READ_BYTES_MAX = 64 << 10; // see ConnectionLimit
 
   private final HttpRuntime runtime;
   private final HttpSettings http;
@@ -149,7 +150,7 @@ public final class HttpServer {
             .handler(
                 new ConnectionLimit(
                     http.httpMaxConnections(), HeapBudget.CONNECTIONS, acceptor.open::closeIdlest));
-    return Listening.start(server, listening, backlog, acceptor::accept)
+    return Listening.start(server, listening, backlog, READ_BYTES_MAX, acceptor::accept)
         .thenApply(acceptor.open::listeningAt);
   }
 

@@ -15,8 +15,8 @@ public sealed interface CursorEvent {
   }
 
   /**
-   * The channel was created and replays retained messages. Other channels store no such event,
-   * because the manifest has their {@code startOffset}.
+   * The channel starts at {@code startOffset}. The manifest has that too, so a log may begin
+   * without this event.
    *
    * @param replayedTo see {@link CursorState}
    * @param seekCount the initial {@link CursorState.Seeks#count}

@@ -116,6 +116,16 @@ public record MessageBatch(
         + ENTRY_BYTES * entries;
   }
 
+  /** The first messages that fit in this many bytes, and at least one. Copies nothing. */
+  public MessageBatch prefix(int bytesMax) {
+    int taken = 1;
+    int end = MessageFrame.next(bytes, from);
+    for (; taken < count && MessageFrame.next(bytes, end) - from <= bytesMax; taken++) {
+      end = MessageFrame.next(bytes, end);
+    }
+    return new MessageBatch(baseOffset, taken, bytes, from, end, deferrals, metadata);
+  }
+
   /** Copies the messages to a new array, omitting any that {@link #from(long)} skipped. */
   public MessageBatch compacted() {
     return new MessageBatch(
