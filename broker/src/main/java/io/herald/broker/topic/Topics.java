@@ -71,7 +71,7 @@ import java.util.stream.IntStream;
  * open topic do not pass through this actor; see {@link TopicDirectory}.
  *
  * <p>A topic has a gateway only while this node uses it. One without waiting callers and consumers
- * is released when it loses its topic, or after half of the idle timeout.
+ * is released when it loses its topic, or shortly before the idle timeout.
  */
 public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** Continues in this actor after a reply or a delay. */
@@ -328,7 +328,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private void onTick() {
     isTicking = false;
     ticks++;
-    long idleTicksMax = Math.max(1, IdleTimeout.of(getContext().getSystem()).dividedBy(TICK) / 2);
+    long idleTicksMax =
+        Math.max(1, IdleTimeout.of(getContext().getSystem()).dividedBy(TICK) * 5 / 6);
     for (TopicName name : List.copyOf(entries.keySet())) {
       TopicEntry entry = entries.get(name);
       entry.tick();

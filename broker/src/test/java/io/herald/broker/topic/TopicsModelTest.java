@@ -165,7 +165,7 @@ class TopicsModelTest {
     assertThat(gateway.isReleased).isFalse();
 
     kit.stop(connection);
-    ManualScheduler.pass(16_000);
+    ManualScheduler.pass(26_000);
     assertThat(gateway.isReleased).isTrue();
     assertThat(directory.find(name)).isNull();
     kit.stop(topics);

@@ -202,6 +202,8 @@ final class CompressedFileWriter {
   /** Checks the records at the start of the buffer and returns the size of the next frame. */
   private int cut() throws DamagedException {
     firstWrite = null;
+    int bytesMin =
+        bodyLeft > 0 ? 0 : FRAME_BYTES_MIN; // a large record shares no frame with the next
     int at = position == 0 ? LogFile.HEADER_BYTES : 0;
     do {
       if (bodyLeft == 0) {
@@ -215,7 +217,7 @@ final class CompressedFileWriter {
       if (bodyLeft == 0 && (int) body.getValue() != record.bodyChecksum()) {
         throw new DamagedException(position + at);
       }
-    } while (at < Math.min(FRAME_BYTES_MIN, plain.limit()));
+    } while (at < Math.min(bytesMin, plain.limit()));
     return at;
   }
 

@@ -199,11 +199,11 @@ final class RecordScanner {
       start = position;
       int wanted = (int) Math.min(Math.max(bytes, windowBytes), limit - position);
       // Read in steps, because a heap buffer is filled through a native buffer as large as the
-      // read.
-      while (window.position() < wanted) {
+      // read. A compressed file returns one frame at a time, and the next may not be needed.
+      while (window.position() < bytes) {
         window.limit(Math.min(wanted, window.position() + STEP_BYTES));
         int before = window.position();
-        if (file.readFully(window, start + before) == 0) {
+        if (file.read(window, start + before) < 0) {
           break;
         }
       }
