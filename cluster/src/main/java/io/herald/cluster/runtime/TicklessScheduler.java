@@ -21,7 +21,7 @@ import scala.util.control.NoStackTrace;
 
 /**
  * An {@code akka.scheduler.implementation} on the JDK's timer, which sleeps until a task is due.
- * Akka's own wakes on every tick. Due times are still rounded up to {@code
+ * The default wakes on every tick. Due times are still rounded up to {@code
  * akka.scheduler.tick-duration}, so that timers share wake-ups. Thread-safe.
  */
 @SuppressWarnings("deprecation") // Akka builds its fixed-rate timers on the deprecated method
