@@ -39,7 +39,7 @@ public final class TopicProtocol {
   public record Delete(long incarnation) implements Command, NodeMessage {}
 
   /** A partition is ready for publishes. */
-  public record PartitionReady(int partition) implements Command {}
+  public record PartitionReady() implements Command {}
 
   /** A partition that is starting cannot be read. Resent until {@link PartitionReady} is sent. */
   public record PartitionUnreadable(String reason) implements Command {}

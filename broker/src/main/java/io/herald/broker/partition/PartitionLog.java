@@ -171,7 +171,7 @@ final class PartitionLog {
   private int pendingStages;
   private int recoveryRetries;
   private boolean rollFailed;
-  private boolean wroteSinceHousekeeping;
+  private boolean cachedSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
   private long latestDueMillis; // latest due time of the messages written since then
   private final DeferredAhead deferrals = new DeferredAhead(DEFERRALS_MAX); // for the same messages
@@ -736,8 +736,12 @@ final class PartitionLog {
     isOpenSegmentOurs = false; // an abandoned write may still arrive
   }
 
-  /** Moves the tail past the batch that has been stored, and returns that batch. */
-  MessageBatch written(SegmentState state) {
+  /**
+   * Moves the tail past the batch that has been stored, and returns that batch.
+   *
+   * @param isHeld whether no channel may read it yet; the cache is then left to other partitions
+   */
+  MessageBatch written(SegmentState state, boolean isHeld) {
     MessageBatch batch = writing;
     writing = null;
     segmentState = state;
@@ -745,12 +749,14 @@ final class PartitionLog {
       var unused = saveSnapshot();
     }
     tail = batch.endOffset();
-    wroteSinceHousekeeping = true;
     if (batch.deferrals().size() > 0) {
       noteDeferrals(batch);
       latestDueMillis = Math.max(latestDueMillis, batch.deferrals().latestDueMillis());
     }
-    cache.add(batch);
+    if (isEphemeral || !isHeld) {
+      cache.add(batch);
+      cachedSinceHousekeeping = true;
+    }
     lastWrittenMillis = NodeClock.monotonicMillis();
     if (!isEphemeral && state.bytes() >= sealAtBytes) {
       roll();
@@ -934,10 +940,10 @@ final class PartitionLog {
       manifest.persist(compressionChange(), () -> {}, () -> {}); // retried next time
     }
     tiering.housekeep();
-    if (!wroteSinceHousekeeping) {
+    if (!cachedSinceHousekeeping) {
       cache.clear();
     }
-    wroteSinceHousekeeping = false;
+    cachedSinceHousekeeping = false;
   }
 
   /** Stops tracking deferred messages that are due, or that an ephemeral topic has dropped. */

@@ -21,6 +21,7 @@ final class TailCache {
   private final boolean isOnlyCopy; // if so, the newest batch must be retained
   private long bytes;
   private long messages;
+  private long uncharged; // a batch usually replaces a similar one, so the budget gets the net change
 
   TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
     this.budget = budget;
@@ -38,6 +39,7 @@ final class TailCache {
     while (size() > 1 && (bytes > budget.bytesMax() / 4 || isBudgetLow())) {
       dropOldest();
     }
+    charge();
     // Excludes this cache's own batch, which may be larger than the whole budget.
     boolean isTooMuch = budget.effectiveBytes(0) - bytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
@@ -47,9 +49,9 @@ final class TailCache {
 
   /** Caches never shrink while idle, so they overdraw the budget only for what is guaranteed. */
   private boolean isBudgetLow() {
-    long all = budget.bytes();
-    long used = isOnlyCopy && all <= budget.bytesMax() ? budget.effectiveBytes(0) : all;
-    return used > budget.bytesMax() / 4 * 3 && !budget.isGuaranteed(0);
+    long all = budget.bytes() + uncharged;
+    long used = isOnlyCopy && all <= budget.bytesMax() ? budget.effectiveBytes(uncharged) : all;
+    return used > budget.bytesMax() / 4 * 3 && !budget.isGuaranteed(uncharged);
   }
 
   private int size() {
@@ -102,6 +104,7 @@ final class TailCache {
     while (size() > 0) {
       dropOldest();
     }
+    charge();
   }
 
   /** Drops messages from the oldest batch, but not more than it contains. */
@@ -131,6 +134,11 @@ final class TailCache {
     long heapBytes = sign * batch.heapBytes();
     bytes += heapBytes;
     messages += (long) sign * batch.count();
-    budget.add(heapBytes);
+    uncharged += heapBytes;
+  }
+
+  private void charge() {
+    budget.add(uncharged);
+    uncharged = 0;
   }
 }

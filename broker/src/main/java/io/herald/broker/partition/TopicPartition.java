@@ -473,7 +473,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private void onWritten(SegmentState segment) {
     LeadershipLostException.check(
         ownership); // another node may have written in the meantime, so do not acknowledge
-    MessageBatch batch = log.written(segment);
+    MessageBatch batch = log.written(segment, channels.isHolding());
     if (phase == Phase.DELETING) {
       appends.redirect();
       purgeIfIdle();
@@ -514,7 +514,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.start(
           () -> {
             log.shared.stats().topic(id.topic()).partitionLoaded(id.index());
-            topic.tell(new TopicProtocol.PartitionReady(id.index()));
+            topic.tell(new TopicProtocol.PartitionReady());
           });
       if (phase == Phase.ACTIVE) {
         lifecycle.start();

@@ -340,7 +340,7 @@ public final class PartitionWorld implements AutoCloseable {
                   return Behaviors.same();
                 }));
     partition = kit.spawn(TopicPartition.create(shared, id, described, ownership, toTopic));
-    topic.expectMessage(TIMEOUT, new TopicProtocol.PartitionReady(0));
+    topic.expectMessage(TIMEOUT, new TopicProtocol.PartitionReady());
   }
 
   /** Applies changes to the topic without telling the partition, and returns the topic's state. */
