@@ -47,10 +47,10 @@ final class PartitionSpace {
 
   /** Whether compression may be about to change {@link #diskBytes}. */
   boolean isShrinking() {
-    return compression.isPending()
-        && !log.manifest().isUncompressed()
+    return !log.manifest().isUncompressed()
         && log.manifest().segments().stream()
-            .anyMatch(each -> each.bytes() > 0 && diskBytesOf(each) >= each.bytes());
+            .filter(each -> each.bytes() > 0 && !each.isEvicted())
+            .anyMatch(each -> compression.isPending(log.id.segmentPersistenceId(each.number())));
   }
 
   /** What disk pressure could delete or evict, as last measured. Compaction may free more. */

@@ -110,6 +110,15 @@ class TopicPartitionTest {
   }
 
   @Test
+  void onlyMessagesThatAChannelMayReadAreCached() {
+    world.publish("held");
+    assertThat(world.shared.cacheBudget().bytes()).isZero();
+    world.open("c");
+    world.publish("new");
+    assertThat(world.shared.cacheBudget().bytes()).isPositive();
+  }
+
+  @Test
   void aBacklogCountsAsReceivedOnceAndCreatesTheCursor() throws Exception {
     world.publish("held");
     world.open("c");

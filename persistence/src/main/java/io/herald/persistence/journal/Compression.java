@@ -53,7 +53,12 @@ public interface Compression {
   /** Whether compression may soon free space: there is work, and the last attempt did not fail. */
   boolean isPending();
 
-  /** Skips the short delay of the segments that have been sealed so far. */
+  /** Whether the {@link #diskBytes} of a sealed segment may soon change. */
+  default boolean isPending(String persistenceId) {
+    return isPending();
+  }
+
+  /** Skips the delay of the segments that have been sealed so far. */
   void hurry();
 
   Counters counters();

@@ -25,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Compresses sealed logs in the background, oldest first. It looks at every sealed log once at
+ * Compresses sealed logs in the background, oldest first. It looks at every sealed log once after
  * startup, and afterward only at logs that change. Its state is derived from the local files, so it
  * works the same on a leader, on a follower and after a crash.
  *
@@ -82,6 +82,8 @@ public final class Compressor implements Compression {
   private long delayNanos;
   private long hurriedNanos = NodeClock.monotonicNanos();
   private long restEndNanos = hurriedNanos;
+  private long scanNanos; // when to look at all logs
+  private boolean needsScan;
   private boolean isWorking;
   private boolean isFailing;
   private long pendingBytes;
@@ -101,10 +103,10 @@ public final class Compressor implements Compression {
     if (thread == null && !isClosed) {
       policy = chosen;
       delayNanos = delay.toNanos();
-      isWorking = true;
-      isScheduled = true;
+      needsScan = true;
+      scanNanos = NodeClock.monotonicNanos() + store.scanDelayNanos();
       thread = NodeRuntime.current().pool("herald-store-compress", 1);
-      thread.execute(() -> run(() -> check("the store", this::findAll)));
+      wake();
     }
   }
 
@@ -151,11 +153,19 @@ public final class Compressor implements Compression {
 
   @Override
   public synchronized boolean isPending() {
-    return !isFailing && !isClosed && (isWorking || !changed.isEmpty() || !queue.isEmpty());
+    return !isFailing
+        && !isClosed
+        && (needsScan || isWorking || !changed.isEmpty() || !queue.isEmpty());
+  }
+
+  @Override
+  public boolean isPending(String persistenceId) {
+    return size(persistenceId).map(size -> size.candidateBytes() > 0).orElse(true) && isPending();
   }
 
   @Override
   public synchronized void hurry() {
+    scanNanos = NodeClock.monotonicNanos();
     // Includes the logs that are sealed but have not reached the queue yet.
     hurriedNanos = NodeClock.monotonicNanos() + delayNanos;
     wake();
@@ -218,20 +228,25 @@ public final class Compressor implements Compression {
     isWorking = false;
     notifyAll(); // for awaitBacklog
     timer.cancel(false);
+    long untilScan = needsScan ? scanNanos - NodeClock.monotonicNanos() : Long.MAX_VALUE;
     if (isClosed) {
       return null;
+    } else if (untilScan <= 0) {
+      needsScan = false;
+      isWorking = true;
+      return () -> check("the store", this::findAll);
     } else if (!changed.isEmpty()) {
       String id = changed.iterator().next();
       changed.remove(id);
       isWorking = true;
       return () -> check(id, () -> examine(id));
-    } else if (queue.isEmpty()) {
-      isFailing = false;
-      return null;
     }
-    Job oldest = queue.values().iterator().next();
-    long nanos = nanosUntil(oldest);
-    if (nanos > 0) {
+    isFailing &= !queue.isEmpty();
+    long nanos =
+        queue.values().stream().limit(1).mapToLong(this::nanosUntil).reduce(untilScan, Math::min);
+    if (nanos == Long.MAX_VALUE) {
+      return null;
+    } else if (nanos > 0) {
       timer = NodeRuntime.current().schedule(nanos, this::wake);
       return null;
     }

@@ -5,6 +5,7 @@ import akka.actor.ClassicActorSystemProvider;
 import akka.actor.Extension;
 import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.cluster.runtime.Incident;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
 import java.io.IOException;
@@ -24,6 +25,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -58,6 +61,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private final DamagedLogs damaged;
   private final Map<String, LogSlot> slots = new ConcurrentHashMap<>();
   private final Optional<Replication> replication;
+  private final long openedNanos = NodeClock.monotonicNanos();
+  private final AtomicLong expectedLogs = new AtomicLong();
   private boolean closed;
 
   private EmbeddedStore(
@@ -590,6 +595,17 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
    */
   public void expect(String persistenceId, long sequenceNr) {
     context.before().expect(persistenceId, sequenceNr);
+    expectedLogs.incrementAndGet();
+  }
+
+  /**
+   * How much longer background work that visits every log should wait; zero or less if it may run.
+   * After a cluster restart, it would double the time until clients are served. The delay is 2 ms
+   * for each {@linkplain #expect expected} log, up to a minute.
+   */
+  public long scanDelayNanos() {
+    long millis = Math.min(60_000, 2 * expectedLogs.get());
+    return openedNanos + TimeUnit.MILLISECONDS.toNanos(millis) - NodeClock.monotonicNanos();
   }
 
   /**

@@ -388,6 +388,25 @@ class LogCompressionTest {
     }
   }
 
+  @Test
+  void aLargeReplicaDelaysItsScanUnlessItIsHurried() throws IOException {
+    try (RawStore store = open("data")) {
+      write(store, 1, EVENTS);
+      for (int n = 0; n < 30_000; n++) {
+        store.store().expect("cursor" + n, 1);
+      }
+      Compressor compressor = started(store);
+      store.write("small", 1, new byte[1]).join();
+      Await.until("the changed log is settled", () -> !compressor.isPending("small"));
+      assertThat(compressor.diskBytes(ID)).isEmpty();
+      assertThat(compressor.isPending(ID)).isTrue();
+
+      compressor.hurry();
+      Await.until("it is done", () -> !compressor.isPending());
+      assertThat(isCompressed("data")).isTrue();
+    }
+  }
+
   /** Treats every log as sealed. */
   private static class Everything implements Compressor.Policy {
     @Override

@@ -3,7 +3,11 @@ package io.herald.protocol.message;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class MessageBatchTest {
@@ -57,6 +61,20 @@ class MessageBatchTest {
     assertThat(rest.endOffset()).isEqualTo(103);
     assertThat(rest.sizeBytes()).isEqualTo(37);
     assertThat(MessageFrame.id(rest.bytes(), rest.position(102))).isEqualTo(MessageId.of(4, 102));
+  }
+
+  @Test
+  void aCopiedSliceHasOnlyItsOwnDeferralsAndHeaders() {
+    String json = "{\"a\":\"b\"}";
+    var headers = new Headers(new TreeMap<>(Map.of(101L, json, 102L, json)), PartitionKeys.NONE);
+    BatchMetadata none = BatchMetadata.UNKNOWN;
+    MessageBatch batch =
+        batch().with(new BatchMetadata(none.publishers(), none.keys(), none.audience(), headers));
+    MessageBatch second = batch.from(101).prefix(36).compacted();
+    assertThat(second.bytes()).isEqualTo(Arrays.copyOfRange(batch.bytes(), 35, 71));
+    assertThat(second.deliverableMillis(101)).isEqualTo(9000);
+    assertThat(second.metadata().headers().jsonByOffset()).isEqualTo(Map.of(101L, json));
+    assertThat(batch.prefix(0).compacted().deferrals().size()).isZero();
   }
 
   @Test

@@ -364,8 +364,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    */
   public void purgeLog() throws IOException {
     long end;
-    boolean isResizing = trims++ % TRIMS_PER_RESIZE == 0;
-    long kept = keptLogBytes(isResizing);
+    boolean mayMeasure = store.scanDelayNanos() <= 0 || isServingCatchUp();
+    boolean isResizing = mayMeasure && trims++ % TRIMS_PER_RESIZE == 0;
+    long kept = mayMeasure ? keptLogBytes(isResizing) : budget.keptLogBytes();
     synchronized (this) {
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
@@ -392,11 +393,15 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       usefulLogBytes = Math.max(LOG_BYTES_MIN, storeBytes);
     }
     long enough = Math.min(budget.keptLogBytes(), usefulLogBytes);
-    if (begun - pageServedNanos >= CATCH_UP_IDLE_NANOS) {
+    if (!isServingCatchUp()) {
       return enough;
     }
     // Without the log from the point where it started, a replica needs another, shorter catch-up.
     return Math.max(enough, Math.min(storeBytes, DiskSpace.of(store).freeBytes() / 4));
+  }
+
+  private boolean isServingCatchUp() {
+    return System.nanoTime() - pageServedNanos < CATCH_UP_IDLE_NANOS;
   }
 
   /** The total size of all entries that this state machine has applied. Does not block. */
