@@ -40,6 +40,9 @@ final class BatchSource {
   /** How much of a large batch is kept while the budget is low. The rest is read again. */
   private static final int KEPT_BYTES = 2 * AHEAD_BYTES;
 
+  /** A read from the store may take the free part of the budget, divided by this number. */
+  private static final int READS_PER_BUDGET = 32;
+
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   /**
@@ -384,7 +387,8 @@ final class BatchSource {
       isLastReadEmpty = true;
       isFromArchive = stored.isArchived();
       readingEnd = stored.endOffset();
-      reading = context.history().read(stored, ledger.readOffset());
+      long groupBytes = (budget.bytesMax() - budget.bytes()) / READS_PER_BUDGET;
+      reading = context.history().read(stored, ledger.readOffset(), groupBytes);
     }
   }
 

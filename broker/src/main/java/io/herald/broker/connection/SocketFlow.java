@@ -70,7 +70,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private static final int RECEIVE_BYTES_SHORT = 4 * 1024;
 
   /** The maximum size of one socket read. */
-  static final int RECEIVE_BYTES_MAX = 128 * 1024;
+  static final int RECEIVE_BYTES_MAX = 256 * 1024;
 
   /** How long a peer may take to read the last frames. */
   private static final long LINGER_MILLIS = 5000;

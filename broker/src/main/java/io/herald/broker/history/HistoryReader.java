@@ -35,6 +35,7 @@ import scala.jdk.javaapi.OptionConverters;
  */
 public final class HistoryReader {
   private static final int GROUP_BYTES = 256 * 1024;
+  private static final int GROUP_BYTES_MAX = 1024 * 1024;
   private static final String SCAN_DISPATCHER = "herald.scan-dispatcher";
 
   /**
@@ -75,13 +76,15 @@ public final class HistoryReader {
    */
   public final class Reading {
     private final long offset;
+    private final long groupBytes;
     private final Runnable closer = this::closeIfIdle;
     private ReadReply.Stored rest;
     private Stream stream; // null while none is open
     private boolean isPulling;
     private boolean isCancelled;
 
-    private Reading(ReadReply.Stored stored, long offset) {
+    private Reading(ReadReply.Stored stored, long offset, long groupBytes) {
+      this.groupBytes = groupBytes;
       this.rest = stored;
       this.offset = offset;
     }
@@ -114,7 +117,7 @@ public final class HistoryReader {
       Stream opened = null;
       try {
         synchronized (this) {
-          opened = isCancelled ? null : new Stream(groups(rest, offset), permit);
+          opened = isCancelled ? null : new Stream(groups(rest, offset, groupBytes), permit);
           stream = opened;
         }
       } finally {
@@ -177,15 +180,26 @@ public final class HistoryReader {
    * @param stored their location; batches after its end are not read
    */
   public Reading read(ReadReply.Stored stored, long offset) {
-    return new Reading(stored, offset);
+    return read(stored, offset, GROUP_BYTES);
   }
 
-  private SinkQueueWithCancel<List<EventEnvelope>> groups(ReadReply.Stored stored, long offset) {
+  /**
+   * Like {@link #read(ReadReply.Stored, long)}. Larger groups need fewer thread handoffs.
+   *
+   * @param groupBytes the preferred heap size of a group; clamped to between 256 KiB and 1 MiB
+   */
+  public Reading read(ReadReply.Stored stored, long offset, long groupBytes) {
+    return new Reading(
+        stored, offset, Math.max(GROUP_BYTES, Math.min(GROUP_BYTES_MAX, groupBytes)));
+  }
+
+  private SinkQueueWithCancel<List<EventEnvelope>> groups(
+      ReadReply.Stored stored, long offset, long groupBytes) {
     return events(stored)
         .dropWhile(event -> batch(event).endOffset() <= offset)
         .batchWeighted(
-            GROUP_BYTES,
-            event -> (long) batch(event).sizeBytes(),
+            groupBytes,
+            event -> batch(event).heapBytes(),
             event -> (List<EventEnvelope>) new ArrayList<>(List.of(event)),
             (group, event) -> {
               group.add(event);

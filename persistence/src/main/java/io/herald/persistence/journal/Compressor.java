@@ -82,7 +82,6 @@ public final class Compressor implements Compression {
   private long delayNanos;
   private long hurriedNanos = NodeClock.monotonicNanos();
   private long restEndNanos = hurriedNanos;
-  private long scanNanos; // when to look at all logs
   private boolean needsScan;
   private boolean isWorking;
   private boolean isFailing;
@@ -104,7 +103,6 @@ public final class Compressor implements Compression {
       policy = chosen;
       delayNanos = delay.toNanos();
       needsScan = true;
-      scanNanos = NodeClock.monotonicNanos() + store.scanDelayNanos();
       thread = NodeRuntime.current().pool("herald-store-compress", 1);
       wake();
     }
@@ -165,7 +163,7 @@ public final class Compressor implements Compression {
 
   @Override
   public synchronized void hurry() {
-    scanNanos = NodeClock.monotonicNanos();
+    store.endScanDelay();
     // Includes the logs that are sealed but have not reached the queue yet.
     hurriedNanos = NodeClock.monotonicNanos() + delayNanos;
     wake();
@@ -228,7 +226,7 @@ public final class Compressor implements Compression {
     isWorking = false;
     notifyAll(); // for awaitBacklog
     timer.cancel(false);
-    long untilScan = needsScan ? scanNanos - NodeClock.monotonicNanos() : Long.MAX_VALUE;
+    long untilScan = needsScan ? store.scanDelayNanos() : Long.MAX_VALUE;
     if (isClosed) {
       return null;
     } else if (untilScan <= 0) {

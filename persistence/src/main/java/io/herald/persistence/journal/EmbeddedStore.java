@@ -608,6 +608,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return openedNanos + TimeUnit.MILLISECONDS.toNanos(millis) - NodeClock.monotonicNanos();
   }
 
+  void endScanDelay() {
+    expectedLogs.set(0);
+  }
+
   /**
    * Holds the log of one persistence ID. Writes that arrive before the log is recovered are queued
    * here in order.

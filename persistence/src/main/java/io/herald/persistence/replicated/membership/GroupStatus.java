@@ -32,13 +32,14 @@ public record GroupStatus(
    * What a replica has stored.
    *
    * @param lastTerm with {@code lastIndex}, its last entry, committed or not
-   * @param bytes the approximate size of its data
+   * @param bytes the approximate size of its data, or {@link #UNMEASURED} soon after a start
    * @param copiedPercent 100 unless a catch-up is incomplete
    * @param intact whether none of its logs is damaged
    */
   public record Content(
       long lastTerm, long lastIndex, long bytes, int copiedPercent, boolean intact) {
     public static final int ALL_COPIED = 100;
+    public static final long UNMEASURED = -1;
 
     /** For a status that describes only the members. */
     public static final Content UNKNOWN = new Content(0, -1, 0, 0, false);

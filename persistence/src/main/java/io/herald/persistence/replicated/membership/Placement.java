@@ -119,10 +119,17 @@ public final class Placement {
                   ? node.in(NodeState.REPLACED)
                   : node);
     }
-    survey.groups().filter(this::isLed).forEach(group -> repair(group, isSuspended));
-    nodes.keySet().stream().sorted(BY_NAME).forEach(this::checkDisk);
+    survey
+        .groups()
+        .filter(this::isLed)
+        .filter(survey::isMeasured)
+        .forEach(group -> repair(group, isSuspended));
+    boolean isMeasured = survey.groups().allMatch(survey::isMeasured);
+    if (isMeasured) {
+      nodes.keySet().stream().sorted(BY_NAME).forEach(this::checkDisk);
+    }
     checkArchives();
-    boolean splits = isCalm && !isSuspended && rebalanceOrSplit();
+    boolean splits = isCalm && isMeasured && !isSuspended && rebalanceOrSplit();
     List<RaftMember> gone =
         nodes.values().stream().filter(this::hasLeft).map(Assignment.Node::member).toList();
     gone.forEach(member -> nodes.remove(member.node()));

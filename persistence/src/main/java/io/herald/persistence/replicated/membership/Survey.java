@@ -123,7 +123,14 @@ public final class Survey {
   }
 
   long bytes(int group) {
-    return parts(group).stream().mapToLong(part -> part.content().bytes()).max().orElse(0);
+    return parts(group).stream().mapToLong(part -> part.content().bytes()).reduce(0, Math::max);
+  }
+
+  /** Whether a group's {@link #bytes} come from all its replicas, or from a complete one. */
+  boolean isMeasured(int group) {
+    List<GroupStatus.Content> all = parts(group).stream().map(GroupStatus::content).toList();
+    return all.stream().allMatch(each -> each.bytes() >= 0)
+        || all.stream().anyMatch(each -> each.bytes() >= 0 && each.complete());
   }
 
   /**

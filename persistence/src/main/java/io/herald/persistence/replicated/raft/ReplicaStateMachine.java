@@ -143,6 +143,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     this.isMine = group.keys();
     this.identity = isMine.identity();
     this.budget = budget;
+    this.storeBytes = store.scanDelayNanos() > 0 ? GroupStatus.Content.UNMEASURED : 0;
     this.founders =
         identity.current().founds(group.number()) ? group.definition().founders() : List.of();
     this.diskHasFailed = diskHasFailed;

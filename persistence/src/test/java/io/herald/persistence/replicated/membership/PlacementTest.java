@@ -115,6 +115,19 @@ class PlacementTest {
   }
 
   @Test
+  void noReplicaMovesUntilItsSizeIsKnown() {
+    cluster = new SurveyedCluster("---");
+    cluster.groupBytes = GroupStatus.Content.UNMEASURED;
+    cluster.add("-");
+    assertThat(cluster.settle()).as("for balance").isZero();
+    cluster.map = Removal.start(cluster.survey(), member(0));
+    assertThat(cluster.settle()).as("for a removal").isZero();
+    cluster.groupBytes = 1;
+    cluster.settle();
+    assertThat(cluster.replicas(member(0))).isZero();
+  }
+
+  @Test
   void replicasComeToRestOnUnevenlyFilledDisks() {
     for (int i = 0; i < 4 * CLUSTERS; i++) {
       cluster = new SurveyedCluster(anyZones(random.nextInt(4, 9), random.nextInt(1, 5)));
