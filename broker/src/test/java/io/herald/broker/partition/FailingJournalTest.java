@@ -151,7 +151,8 @@ class FailingJournalTest {
     world.publish("two");
     world.stop();
     world.start(true, "c");
-    world.subscribe("c", 60_000).ready(9).expectNothing();
+    world.subscribe("c", 60_000);
+    assertThat(world.shared.stats().topic(world.id.topic()).value(Count.DEPTH)).isEqualTo(2);
   }
 
   @Test

@@ -44,7 +44,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -111,11 +113,24 @@ class TopicPartitionTest {
 
   @Test
   void onlyMessagesThatAChannelMayReadAreCached() {
+    List<Boolean> cached = new CopyOnWriteArrayList<>();
+    world.stop();
+    world.listener(
+        new TopicListener() {
+          @Override
+          public LongSupplier registryVersion() {
+            return () -> { // runs right after each write, before housekeeping can clear the cache
+              cached.add(world.shared.cacheBudget().bytes() > 0);
+              return 0;
+            };
+          }
+        });
+    world.start(false);
     world.publish("held");
-    assertThat(world.shared.cacheBudget().bytes()).isZero();
     world.open("c");
     world.publish("new");
-    assertThat(world.shared.cacheBudget().bytes()).isPositive();
+    world.stop();
+    assertThat(cached).containsExactly(false, true);
   }
 
   @Test
