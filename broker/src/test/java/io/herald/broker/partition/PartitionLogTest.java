@@ -41,9 +41,9 @@ class PartitionLogTest {
                         log.manifestReplied(replied.reply());
                       } else if (message instanceof TopicPartition.SegmentRecovered recovered) {
                         log.segmentRecovered(recovered);
-                        log.written(log.write(deferred(log.tail(), later))); // dropped
-                        log.written(log.write(deferred(log.tail(), 1))); // due
-                        log.written(log.write(deferred(log.tail(), later)));
+                        log.written(log.write(deferred(log.tail(), later)), false); // dropped
+                        log.written(log.write(deferred(log.tail(), 1)), false); // due
+                        log.written(log.write(deferred(log.tail(), later)), false);
                         known.ref().tell(log.deferrals());
                         log.housekeep();
                         known.ref().tell(log.deferrals());
