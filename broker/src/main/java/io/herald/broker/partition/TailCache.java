@@ -21,7 +21,7 @@ final class TailCache {
   private final boolean isOnlyCopy; // if so, the newest batch must be retained
   private long bytes;
   private long messages;
-  private long uncharged; // a batch usually replaces a similar one, so the budget gets the net change
+  private long uncharged; // usually nets to zero, because a batch replaces a similar one
 
   TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
     this.budget = budget;
