@@ -47,7 +47,8 @@ final class PartitionSpace {
 
   /** Whether compression may be about to change {@link #diskBytes}. */
   boolean isShrinking() {
-    return !log.manifest().isUncompressed()
+    return compression.isPending()
+        && !log.manifest().isUncompressed()
         && log.manifest().segments().stream()
             .filter(each -> each.bytes() > 0 && !each.isEvicted())
             .anyMatch(each -> compression.isPending(log.id.segmentPersistenceId(each.number())));
