@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.config.NodeSettings;
 import io.herald.config.SettingException;
+import io.herald.protocol.file.FileStatus;
 import io.herald.tools.StopSignals;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -135,7 +136,7 @@ final class LocalClusterCommand implements Callable<Integer> {
   }
 
   private int portOffset() throws IOException {
-    String stored = Files.exists(offsetFile()) ? Files.readString(offsetFile()).strip() : "";
+    String stored = FileStatus.exists(offsetFile()) ? Files.readString(offsetFile()).strip() : "";
     Optional<Integer> first =
         Optional.of(stored).filter(text -> text.matches("\\d{1,5}")).map(Integer::valueOf);
     int offset = portOffset.or(() -> first).orElse(0);
@@ -154,7 +155,7 @@ final class LocalClusterCommand implements Callable<Integer> {
   }
 
   /** Reserves the ports of all nodes at once, which also reveals a port that two of them share. */
-  private void requireFreePorts(List<LocalClusterNode> nodes) {
+  private void requireFreePorts(List<LocalClusterNode> nodes) throws IOException {
     List<PortCheck> reserved = new ArrayList<>();
     try {
       nodes.forEach(node -> reserved.add(PortCheck.reserveWithConsole(node.settings())));
@@ -164,7 +165,7 @@ final class LocalClusterCommand implements Callable<Integer> {
               .formatted(
                   nodes.get(reserved.size()).name(),
                   StartCommand.cause(taken),
-                  Files.exists(offsetFile())
+                  FileStatus.exists(offsetFile())
                       ? "--port-offset=N and a new --data-path"
                       : "--port-offset=N, such as 1000"),
           taken);
@@ -175,7 +176,7 @@ final class LocalClusterCommand implements Callable<Integer> {
 
   private String secret() throws IOException {
     Path file = directory.resolve("cluster.secret");
-    if (!Files.exists(file)) {
+    if (!FileStatus.exists(file)) {
       Files.createFile(
           file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
     }
@@ -204,7 +205,7 @@ final class LocalClusterCommand implements Callable<Integer> {
     LocalClusterNode node = new LocalClusterNode(directory, number, portOffset(), List.of());
     Files.writeString(node.restartFile(), "");
     long begun = System.nanoTime();
-    while (Files.exists(node.restartFile())) {
+    while (FileStatus.exists(node.restartFile())) {
       if (System.nanoTime() - begun > RESTART_SEEN_WITHIN.toNanos()) {
         Files.deleteIfExists(node.restartFile());
         throw new IllegalStateException(
@@ -216,7 +217,7 @@ final class LocalClusterCommand implements Callable<Integer> {
   }
 
   private boolean isRunning() throws IOException {
-    if (!Files.exists(lockFile())) {
+    if (!FileStatus.exists(lockFile())) {
       return false;
     }
     try (FileChannel lock = FileChannel.open(lockFile(), WRITE)) {

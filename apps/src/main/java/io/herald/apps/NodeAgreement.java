@@ -7,6 +7,7 @@ import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.Json;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -55,7 +56,7 @@ final class NodeAgreement implements SharedState {
     this.blocking = blocking;
     Path file = configured.node().dataPath().resolve(DataSettings.FILE);
     DataSettings before =
-        Files.exists(file)
+        FileStatus.exists(file)
             ? Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class)
             : DataSettings.NONE;
     DataSettings shared = store.agreedSettings().orElse(before);

@@ -24,9 +24,9 @@ import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -68,7 +68,8 @@ final class ReplicatedNodeStore implements NodeStore {
    * Waits until this node's host name resolves, because a machine may be up before its DNS record
    * is.
    */
-  ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys) {
+  ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys)
+      throws IOException {
     Path copies = directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY);
     if (Detachment.hasBegun(copies)) {
       throw new IllegalStateException(
@@ -133,8 +134,8 @@ final class ReplicatedNodeStore implements NodeStore {
    * Refuses to open a replica as an embedded store, because the other replicas would miss new
    * writes.
    */
-  static void rejectReplica(DataDirectory directory) {
-    if (Files.exists(directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY))) {
+  static void rejectReplica(DataDirectory directory) throws IOException {
+    if (FileStatus.exists(directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY))) {
       throw new IllegalStateException(
           ("%1$s belongs to a replicated store: start with --store=replicated. To"
                   + " leave the cluster permanently, run: herald cluster recover --standalone"

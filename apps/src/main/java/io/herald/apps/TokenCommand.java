@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import io.herald.http.access.BearerToken;
 import io.herald.http.access.CallerFile;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -90,7 +91,7 @@ final class TokenCommand implements Callable<Integer> {
   }
 
   private void append(String line) throws IOException {
-    boolean cut = Files.exists(file) && !endsWithLine(Files.readString(file));
+    boolean cut = FileStatus.exists(file) && !endsWithLine(Files.readString(file));
     Files.writeString(
         file,
         (cut ? "\n" : "") + line + "\n",

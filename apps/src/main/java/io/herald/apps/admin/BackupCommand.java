@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Restore;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -55,13 +56,21 @@ public final class BackupCommand implements Callable<Integer> {
     this.err = err;
   }
 
+  private static void checkIsReplaceable(Path target) throws NodeException {
+    try {
+      if (FileStatus.of(target).filter(found -> !found.isRegularFile()).isPresent()) {
+        throw new NodeException(
+            target + " is not a regular file; to write to it, use - and redirect the output");
+      }
+    } catch (IOException unknown) {
+      throw new NodeException("cannot write " + FileErrors.describe(unknown));
+    }
+  }
+
   @Override
   public Integer call() throws NodeException {
     Path target = Path.of(file);
-    if (Files.exists(target) && !Files.isRegularFile(target)) {
-      throw new NodeException(
-          file + " is not a regular file; to write to it, use - and redirect the output");
-    }
+    checkIsReplaceable(target);
     RequestTarget request = RequestTarget.of("/backup").withEach("topic", topics);
     try (InputStream backup = node.client().open(request)) {
       if (file.equals(STANDARD_OUTPUT)) {

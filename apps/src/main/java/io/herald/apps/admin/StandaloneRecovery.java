@@ -13,6 +13,7 @@ import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.Json;
+import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -50,8 +51,12 @@ public final class StandaloneRecovery {
 
   void run() throws NodeException, InterruptedException {
     Path copies = dataPath.resolve(RAFT_DIRECTORY);
-    if (Files.notExists(copies)) {
-      throw new NodeException(dataPath + " does not contain a replicated store");
+    try {
+      if (!FileStatus.exists(copies)) {
+        throw new NodeException(dataPath + " does not contain a replicated store");
+      }
+    } catch (IOException unknown) {
+      throw new NodeException("cannot read " + dataPath + ": " + FileErrors.describe(unknown));
     }
     try (DataDirectory directory = DataDirectory.open(dataPath)) {
       Detachment.Outcome outcome;
@@ -114,7 +119,7 @@ public final class StandaloneRecovery {
   /** The node may have inherited them, and would delete its history without them. */
   private void printSettings() throws IOException {
     Path file = dataPath.resolve(DataSettings.FILE);
-    if (Files.exists(file)) {
+    if (FileStatus.exists(file)) {
       var flags = Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class).flags();
       if (!flags.isEmpty()) {
         out.println("To keep the settings of its cluster, add " + String.join(" ", flags));

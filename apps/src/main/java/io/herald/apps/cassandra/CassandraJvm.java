@@ -1,5 +1,6 @@
 package io.herald.apps.cassandra;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -86,7 +87,7 @@ public final class CassandraJvm {
   private static Path library() throws IOException {
     String named = System.getProperty(LIBRARY_PROPERTY, "");
     Path library = Path.of(named).toAbsolutePath().normalize();
-    if (named.isEmpty() || !Files.isDirectory(library)) {
+    if (named.isEmpty() || !FileStatus.isDirectory(library)) {
       throw new IOException(
           "the Cassandra jars are missing; start it with ./herald cassandra, which"
               + " downloads them");

@@ -1,6 +1,7 @@
 package io.herald.broker.connection;
 
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.retry.LogLimit;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -131,13 +132,13 @@ public final class Listening {
     if (isSocket(path) && !answers(address)) {
       Files.delete(path);
     }
-    if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+    if (FileStatus.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       throw new BindException("Address already in use");
     }
   }
 
   private static boolean isSocket(Path path) throws IOException {
-    if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+    if (!FileStatus.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return false;
     }
     int mode = (Integer) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS);

@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -135,7 +136,7 @@ public final class MetricsHistory {
     String id = RandomName.of("");
     try {
       PrivateDirectory.create(directory);
-      String known = Files.exists(file) ? Files.readString(file).strip() : "";
+      String known = FileStatus.exists(file) ? Files.readString(file).strip() : "";
       if (ID.matcher(known).matches()) {
         return new MetricsHistory(directory, known);
       }
@@ -216,7 +217,7 @@ public final class MetricsHistory {
       sum = new MetricsSample.Sum();
       if (file == null || written == span.steps / FILES) {
         deleteOld();
-        if (!Files.exists(ofNode)) {
+        if (!FileStatus.exists(ofNode)) {
           Files.createDirectory(ofNode);
         }
         file = ofNode.resolve(prefix(span) + step.end());
@@ -249,7 +250,7 @@ public final class MetricsHistory {
           }
         }
       }
-      if (Files.isDirectory(node) && list(node).isEmpty()) {
+      if (FileStatus.isDirectory(node) && list(node).isEmpty()) {
         Files.delete(node);
       }
     }
@@ -263,12 +264,7 @@ public final class MetricsHistory {
   }
 
   private static List<Path> list(Path directory) throws IOException {
-    if (!Files.isDirectory(directory)) {
-      return List.of();
-    }
-    try (Stream<Path> files = Files.list(directory)) {
-      return files.toList();
-    }
+    return FileStatus.isDirectory(directory) ? FileStatus.list(directory) : List.of();
   }
 
   private static byte[] bytes(MetricsSample step) {

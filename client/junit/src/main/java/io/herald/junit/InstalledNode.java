@@ -1,5 +1,6 @@
 package io.herald.junit;
 
+import io.herald.protocol.file.FileStatus;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.File;
@@ -57,7 +58,7 @@ final class InstalledNode {
   private static InstalledNode find(Path packed) throws IOException {
     Path all = cache();
     Path directory = all.resolve(NAME + fingerprint(packed));
-    if (!Files.exists(directory)) {
+    if (!FileStatus.exists(directory)) {
       deleteOld(all);
       Path copy = Files.createTempDirectory(all, "new");
       try {
@@ -67,7 +68,7 @@ final class InstalledNode {
         Files.move(copy, directory, StandardCopyOption.ATOMIC_MOVE);
       } catch (IOException e) { // another test run got there first, or the disk is full
         delete(copy);
-        if (!Files.exists(directory)) {
+        if (!FileStatus.exists(directory)) {
           throw e;
         }
       }

@@ -1,5 +1,6 @@
 package io.herald.cluster.lease;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +41,7 @@ public final class SessionFile {
   /** Records the session of this process. */
   public void write(String session) {
     try {
-      if (Files.notExists(file)) {
+      if (!FileStatus.exists(file)) {
         Files.createFile(file);
       }
       Files.write(file, List.of(session, identity()));
@@ -55,10 +56,10 @@ public final class SessionFile {
 
   /** The session of the previous process, if that process has definitely exited. */
   public Optional<String> former() {
-    if (Files.notExists(file)) {
-      return Optional.empty();
-    }
     try {
+      if (!FileStatus.exists(file)) {
+        return Optional.empty();
+      }
       List<String> lines = Files.readAllLines(file);
       boolean isOriginal = lines.size() == 2 && lines.get(1).equals(identity());
       return isOriginal ? Optional.of(lines.get(0)) : Optional.empty();

@@ -4,8 +4,12 @@ import io.herald.cluster.membership.ClusterView.NodeProfile;
 import io.herald.cluster.node.NodeId;
 import io.herald.config.Endpoint;
 import io.herald.config.NodeSettings;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
@@ -30,7 +34,11 @@ final class KnownMembers {
 
   private KnownMembers() {}
 
-  /** The other members when this node last ran; empty if the file is missing or unreadable. */
+  /**
+   * The other members when this node last ran; empty if the file is missing or malformed.
+   *
+   * @throws UncheckedIOException if it cannot be read, because the node would forget its cluster
+   */
   static Map<Endpoint, NodeProfile> read(Path directory) {
     try {
       Map<Endpoint, NodeProfile> members = new LinkedHashMap<>();
@@ -40,8 +48,10 @@ final class KnownMembers {
             Endpoint.parse(words[0]), NodeProfile.fromJson(words.length < 2 ? "" : words[1]));
       }
       return members;
-    } catch (IOException | IllegalArgumentException unknown) {
+    } catch (NoSuchFileException | CharacterCodingException | IllegalArgumentException unknown) {
       return Map.of();
+    } catch (IOException failure) {
+      throw new UncheckedIOException("cannot read " + directory.resolve(FILE), failure);
     }
   }
 
@@ -59,7 +69,8 @@ final class KnownMembers {
   static Optional<String> moved(Path directory, NodeId self) {
     Path file = directory.resolve(NodeSettings.ADDRESS_FILE);
     try {
-      String[] before = (Files.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
+      String[] before =
+          (FileStatus.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
       Files.writeString(file, self + "\n");
       return before[0].isEmpty() || before[0].equals(self.address())
           ? Optional.empty()

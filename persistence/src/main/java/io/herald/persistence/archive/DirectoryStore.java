@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.protocol.file.FileStatus;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +26,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /**
  * Objects as files under a directory, which is often a network mount.
@@ -157,7 +157,7 @@ final class DirectoryStore implements ObjectStore {
 
   private static boolean deleteIfEmpty(Path directory) throws IOException {
     try {
-      return Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)
+      return FileStatus.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)
           && Files.deleteIfExists(directory);
     } catch (DirectoryNotEmptyException e) {
       return false;
@@ -181,7 +181,7 @@ final class DirectoryStore implements ObjectStore {
   private void collect(Path directory, Path after, List<Listed> objects, int objectsMax)
       throws IOException {
     Path first = after == null ? null : directory.resolve(after.getName(directory.getNameCount()));
-    for (Path child : children(directory)) {
+    for (Path child : FileStatus.listIfExists(directory)) {
       if (objects.size() == objectsMax) {
         return;
       }
@@ -215,14 +215,6 @@ final class DirectoryStore implements ObjectStore {
     }
   }
 
-  private static List<Path> children(Path directory) throws IOException {
-    try (Stream<Path> children = Files.list(directory)) {
-      return children.sorted().toList();
-    } catch (NoSuchFileException none) {
-      return List.of();
-    }
-  }
-
   private void requireMarker() throws IOException {
     if (!isInitialized()) {
       throw notMounted();
@@ -231,11 +223,11 @@ final class DirectoryStore implements ObjectStore {
 
   /** Returns false if the archive has never been used, and fails if it is out of reach. */
   private boolean isInitialized() throws IOException {
-    if (!Files.isDirectory(root)) {
+    if (!FileStatus.isDirectory(root)) {
       throw new IOException("the directory does not exist; mount or create it");
     }
     Object identity = identity();
-    boolean hasMarker = Files.exists(root.resolve(MARKER));
+    boolean hasMarker = FileStatus.exists(root.resolve(MARKER));
     if (!Objects.equals(identity, identity())) {
       throw new IOException("the directory is being mounted or unmounted");
     }
@@ -265,7 +257,7 @@ final class DirectoryStore implements ObjectStore {
 
   private synchronized String recorded() throws IOException {
     if (recorded == null) {
-      recorded = Files.exists(seen) ? Files.readString(seen) : "";
+      recorded = FileStatus.exists(seen) ? Files.readString(seen) : "";
     }
     return recorded;
   }

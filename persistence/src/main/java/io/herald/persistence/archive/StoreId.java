@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -25,7 +26,7 @@ public final class StoreId {
   public static String ofNode(Path dataDirectory) {
     Path file = dataDirectory.resolve(FILE);
     try {
-      if (Files.notExists(file) || Files.size(file) == 0) {
+      if (!FileStatus.exists(file) || Files.size(file) == 0) {
         PrivateDirectory.replace(file, (UUID.randomUUID() + "\n").getBytes(UTF_8));
         PrivateDirectory.sync(dataDirectory);
       }

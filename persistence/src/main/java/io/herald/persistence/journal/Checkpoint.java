@@ -4,11 +4,10 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.protocol.file.FileStatus;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -18,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletionException;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,7 +74,7 @@ public final class Checkpoint implements AutoCloseable {
     byId.remove(persistenceId);
     DataDirectory data = store.dataDirectory();
     Path directory = data.journal().resolve(EscapedName.of(persistenceId));
-    if (Files.notExists(directory)) {
+    if (!FileStatus.exists(directory)) {
       store.checkIsComplete(persistenceId);
       return 0;
     }
@@ -123,7 +121,7 @@ public final class Checkpoint implements AutoCloseable {
   }
 
   private void addOther(Path file, List<Part> parts) throws IOException {
-    if (Files.exists(file)) {
+    if (FileStatus.exists(file)) {
       parts.add(link(file, Files.size(file), () -> {}));
     }
   }
@@ -140,12 +138,15 @@ public final class Checkpoint implements AutoCloseable {
   }
 
   private void checkLimit() throws IOException {
-    try (Stream<Path> trash = Files.list(store.dataDirectory().trash())) {
-      if (trash.filter(path -> path.getFileName().toString().startsWith(PREFIX)).count()
-          >= RUNNING_MAX) {
-        throw new IOException("too many backups are in progress; retry when one has completed");
-      }
+    if (linkDirectories(store.dataDirectory()).size() >= RUNNING_MAX) {
+      throw new IOException("too many backups are in progress; retry when one has completed");
     }
+  }
+
+  private static List<Path> linkDirectories(DataDirectory data) throws IOException {
+    return FileStatus.list(data.trash()).stream()
+        .filter(path -> path.getFileName().toString().startsWith(PREFIX))
+        .toList();
   }
 
   /** The number of bytes added but not yet read. */
@@ -178,7 +179,7 @@ public final class Checkpoint implements AutoCloseable {
   private void read(Part part, ByteBuffer target) throws IOException {
     if (reading == null) {
       part.beforeCopy().run(); // not in add, which is repeated if the log changes meanwhile
-      if (Files.notExists(part.link())) {
+      if (!FileStatus.exists(part.link())) {
         throw new IOException("the disk is too full to retain deleted messages for a backup");
       }
       reading = Storage.Disk.openToRead(part.link());
@@ -191,11 +192,11 @@ public final class Checkpoint implements AutoCloseable {
 
   /** Aborts all backups of a store to free disk space. */
   static synchronized void endAll(DataDirectory data) {
-    try (DirectoryStream<Path> all = Files.newDirectoryStream(data.trash(), PREFIX + "*")) {
-      for (Path links : all) {
+    try {
+      for (Path links : linkDirectories(data)) {
         PrivateDirectory.delete(links);
       }
-    } catch (IOException | DirectoryIteratorException e) {
+    } catch (IOException e) {
       LOG.warn("Cannot delete the files retained for a backup: {}", e.toString());
     }
   }

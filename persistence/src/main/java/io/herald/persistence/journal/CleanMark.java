@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -29,7 +30,7 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
   static CleanMark read(Path file) throws IOException {
     Set<String> clean = new HashSet<>();
     Map<String, Long> highest = new ConcurrentHashMap<>();
-    if (!Files.exists(file)) {
+    if (!FileStatus.exists(file)) {
       return new CleanMark(clean, highest);
     }
     for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) { // accepts any byte

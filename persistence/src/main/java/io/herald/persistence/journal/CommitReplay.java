@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -15,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -115,9 +115,9 @@ final class CommitReplay {
   }
 
   private List<Path> files() throws IOException {
-    try (Stream<Path> paths = Files.list(data.commit())) {
-      return paths.filter(path -> path.toString().endsWith(CommitLog.SUFFIX)).toList();
-    }
+    return FileStatus.list(data.commit()).stream()
+        .filter(path -> path.toString().endsWith(CommitLog.SUFFIX))
+        .toList();
   }
 
   private void replay(CommitLog.Reader groups) throws IOException {

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -15,7 +16,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -90,7 +90,8 @@ public final class DataDirectory implements AutoCloseable {
   private static DataDirectory open(Path directory, boolean isChecked) {
     synchronized (HELD) {
       try {
-        if (!Files.isDirectory(directory)) { // an existing directory may contain unrelated files
+        if (!FileStatus.isDirectory(
+            directory)) { // an existing directory may contain unrelated files
           PrivateDirectory.create(directory);
         }
         Path path = directory.toRealPath();
@@ -123,7 +124,7 @@ public final class DataDirectory implements AutoCloseable {
       if (HELD.containsKey(path)) {
         throw DataDirectoryException.locked(path, ownPid());
       }
-      if (!Files.exists(path.resolve(LOCK))) {
+      if (!FileStatus.exists(path.resolve(LOCK))) {
         throw new NoSuchFileException(
             path.toString(), null, "not a data directory: there is no file named " + LOCK);
       }
@@ -155,7 +156,7 @@ public final class DataDirectory implements AutoCloseable {
 
   private static DataDirectory held(Path directory) {
     try {
-      return Files.exists(directory) ? HELD.get(directory.toRealPath()) : null;
+      return FileStatus.exists(directory) ? HELD.get(directory.toRealPath()) : null;
     } catch (IOException e) {
       throw new UncheckedIOException(
           "cannot open data directory " + directory + ": " + FileErrors.describe(e), e);
@@ -190,7 +191,7 @@ public final class DataDirectory implements AutoCloseable {
 
   /** Rejects incomplete data or data in a different format, and releases the lock in that case. */
   private void checkFormat() throws IOException {
-    if (Files.exists(path.resolve(RESTORING))) {
+    if (FileStatus.exists(path.resolve(RESTORING))) {
       unlock();
       throw DataDirectoryException.partlyRestored(path);
     }
@@ -215,7 +216,7 @@ public final class DataDirectory implements AutoCloseable {
 
   private Optional<String> format() throws IOException {
     Path file = formatFile();
-    return Files.exists(file)
+    return FileStatus.exists(file)
         ? Optional.of(
             Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // accepts any byte
         : Optional.empty();
@@ -223,12 +224,8 @@ public final class DataDirectory implements AutoCloseable {
 
   private boolean hasData() throws IOException {
     for (Path directory : List.of(journal(), commit(), snapshots())) {
-      if (Files.isDirectory(directory)) {
-        try (Stream<Path> files = Files.list(directory)) {
-          if (files.findAny().isPresent()) {
-            return true;
-          }
-        }
+      if (!FileStatus.listIfExists(directory).isEmpty()) {
+        return true;
       }
     }
     return false;

@@ -8,6 +8,7 @@ import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -121,7 +122,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       Optional<Replication> replication,
       Executor executor) {
     try {
-      if (Files.exists(data.commit()) && !Files.exists(data.cleanMark())) {
+      if (FileStatus.exists(data.commit()) && !FileStatus.exists(data.cleanMark())) {
         Incident.CRASH.report();
       }
       for (Path directory :

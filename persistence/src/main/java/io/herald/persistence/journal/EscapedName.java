@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -53,7 +54,7 @@ final class EscapedName {
       return unescape(name);
     }
     Path idFile = directory.resolve(ID_FILE);
-    if (!Files.exists(idFile)) {
+    if (!FileStatus.exists(idFile)) {
       return Optional.empty();
     }
     return unescape(Files.readString(idFile, StandardCharsets.US_ASCII));

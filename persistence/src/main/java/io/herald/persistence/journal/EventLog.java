@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.config.Durability;
 import io.herald.persistence.journal.Storage.WriteBuffer;
+import io.herald.protocol.file.FileStatus;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -165,7 +166,7 @@ final class EventLog {
   }
 
   private void createDirectory() throws IOException {
-    if (!Files.isDirectory(directory)) {
+    if (!FileStatus.isDirectory(directory)) {
       LogDirectories.create(context.storage(), directory, persistenceId);
       journalVersion = context.journal().changed();
     }
@@ -437,7 +438,7 @@ final class EventLog {
       synchronized (this) {
         if (summary.firstSequenceNr() != writtenSequenceNr + 1
             || active != null
-            || Files.exists(file.path())) {
+            || FileStatus.exists(file.path())) {
           return false;
         }
         createDirectory();
@@ -523,7 +524,7 @@ final class EventLog {
     try {
       task.run();
     } catch (IOException e) {
-      boolean isGone = e instanceof NoSuchFileException && Files.notExists(file.path());
+      boolean isGone = e instanceof NoSuchFileException && !FileStatus.exists(file.path());
       if (!isGone && !file.isDiscarded()) {
         throw e;
       }

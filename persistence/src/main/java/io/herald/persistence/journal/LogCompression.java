@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -119,7 +120,7 @@ final class LogCompression {
       boolean isCandidate =
           bytes > BLOCK_BYTES
               && LogFile.incarnationOf(file).isPresent()
-              && Files.notExists(LogFile.sibling(path, SKIP_SUFFIX));
+              && !FileStatus.exists(LogFile.sibling(path, SKIP_SUFFIX));
       return new Size(bytes, bytes, isCandidate ? bytes : 0);
     }
   }
@@ -150,7 +151,7 @@ final class LogCompression {
   void compress(String persistenceId) throws IOException {
     EventLog log = null;
     try {
-      if (Files.exists(directory(persistenceId))) {
+      if (FileStatus.exists(directory(persistenceId))) {
         log = open(persistenceId);
         compress(log);
       }

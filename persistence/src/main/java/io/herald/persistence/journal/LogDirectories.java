@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -9,7 +10,6 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Stream;
 
 /**
  * Creates and lists the directories of persistence IDs under {@code journal} or {@code snapshots}.
@@ -24,7 +24,7 @@ final class LogDirectories {
     if (!EscapedName.isAbbreviated(directory.getFileName().toString())) {
       // Does not create the parents: if they are missing, so are the messages, and the write must
       // fail.
-      if (!Files.isDirectory(directory)) {
+      if (!FileStatus.isDirectory(directory)) {
         Files.createDirectory(directory);
       }
       return;
@@ -80,11 +80,9 @@ final class LogDirectories {
   /** All persistence IDs that have a directory here. */
   static List<String> persistenceIds(Path parent) throws IOException {
     var found = new ArrayList<String>();
-    try (Stream<Path> directories = Files.list(parent)) {
-      for (Path directory : (Iterable<Path>) directories::iterator) {
-        if (!directory.getFileName().toString().startsWith(TEMPORARY)) {
-          EscapedName.persistenceIdOf(directory).ifPresent(found::add);
-        }
+    for (Path directory : FileStatus.list(parent)) {
+      if (!directory.getFileName().toString().startsWith(TEMPORARY)) {
+        EscapedName.persistenceIdOf(directory).ifPresent(found::add);
       }
     }
     return found;

@@ -1,8 +1,8 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.stream.Stream;
 
 /**
  * One append-only file of events. It is named after its first sequence number, padded to 19 digits,
@@ -67,9 +66,10 @@ final class LogFile {
 
   /** The first sequence number of each log file in a directory, in ascending order. */
   static List<Long> firstSequenceNrs(Path directory) throws IOException {
-    try (Stream<Path> paths = Files.list(directory)) {
-      return paths.map(LogFile::firstSequenceNrOf).flatMap(Optional::stream).sorted().toList();
-    }
+    return FileStatus.list(directory).stream()
+        .map(LogFile::firstSequenceNrOf)
+        .flatMap(Optional::stream)
+        .toList();
   }
 
   /** The first sequence number in a file name, or empty if the file is not a log file. */
@@ -386,7 +386,7 @@ final class LogFile {
       if (onDiskOnly) {
         return;
       }
-      flushed = Files.exists(sidecar) ? flushed : 0;
+      flushed = FileStatus.exists(sidecar) ? flushed : 0;
       int until = flushed;
       while (until < size && positions[until] < durableEnd) {
         until++;

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.config.Durability;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -35,8 +36,8 @@ record LogRecovery(
   }
 
   private EventLog open(long expected) throws IOException {
-    List<LogFile> files = Files.isDirectory(directory) ? files() : List.of();
-    long deletedTo = Files.isDirectory(directory) ? deletedTo(files) : 0;
+    List<LogFile> files = FileStatus.isDirectory(directory) ? files() : List.of();
+    long deletedTo = FileStatus.isDirectory(directory) ? deletedTo(files) : 0;
     dropDeleted(files, deletedTo);
     long highest = deletedTo;
     long end = LogFile.HEADER_BYTES;

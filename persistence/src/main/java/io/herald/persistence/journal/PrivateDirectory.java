@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -34,7 +35,7 @@ public final class PrivateDirectory {
    * and left unchanged. Anyone who can enter the directory can read files by guessing their names.
    */
   public static void create(Path directory) throws IOException {
-    if (!Files.isDirectory(directory)) {
+    if (!FileStatus.isDirectory(directory)) {
       if (directory.getParent() != null) {
         Files.createDirectories(directory.getParent());
       }
@@ -69,7 +70,7 @@ public final class PrivateDirectory {
 
   /** Deletes a file or a directory tree. Does nothing if it does not exist. */
   public static void delete(Path root) throws IOException {
-    if (Files.exists(root, LinkOption.NOFOLLOW_LINKS)) {
+    if (FileStatus.exists(root, LinkOption.NOFOLLOW_LINKS)) {
       try (Stream<Path> all = Files.walk(root)) {
         for (Path each : all.sorted(Comparator.reverseOrder()).toList()) {
           Files.delete(each);

@@ -1,9 +1,9 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -33,8 +33,9 @@ public final class RecordFollower {
   }
 
   /** Whether this node has any files of a log. */
-  public static boolean exists(EmbeddedStore store, String persistenceId) {
-    return Files.exists(store.dataDirectory().journal().resolve(EscapedName.of(persistenceId)));
+  public static boolean exists(EmbeddedStore store, String persistenceId) throws IOException {
+    return FileStatus.exists(
+        store.dataDirectory().journal().resolve(EscapedName.of(persistenceId)));
   }
 
   /** Makes the next {@link #read} start from the beginning. */

@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.FilterInputStream;
@@ -104,7 +105,8 @@ public final class Restore {
 
   /** Accepts the leftovers of an interrupted restore, because no node has used them. */
   private static void checkUnused(Path directory) throws IOException {
-    if (Files.notExists(directory) || Files.exists(directory.resolve(DataDirectory.RESTORING))) {
+    if (!FileStatus.exists(directory)
+        || FileStatus.exists(directory.resolve(DataDirectory.RESTORING))) {
       return;
     }
     try (Stream<Path> files = Files.list(directory)) {
@@ -120,7 +122,7 @@ public final class Restore {
   private static void deleteData(DataDirectory data) throws IOException {
     Path mark = data.path().resolve(RestoreMark.FILE);
     for (Path each : List.of(data.journal(), data.snapshots(), data.formatFile(), mark)) {
-      if (Files.exists(each)) {
+      if (FileStatus.exists(each)) {
         PrivateDirectory.delete(each);
       }
     }

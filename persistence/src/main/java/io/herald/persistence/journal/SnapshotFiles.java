@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.persistence.journal.Storage.WriteBuffer;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -13,7 +14,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BiFunction;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * The snapshots of all persistence IDs, one file each, named {@code SEQNR-TIMESTAMP.snap}. A file
@@ -85,7 +85,7 @@ final class SnapshotFiles {
   void save(String persistenceId, LogRecord record, long timestamp) throws IOException {
     synchronized (stripe(persistenceId)) {
       Path directory = directory(persistenceId);
-      if (!Files.isDirectory(directory)) {
+      if (!FileStatus.isDirectory(directory)) {
         LogDirectories.create(storage, directory, persistenceId);
       }
       if (find(persistenceId, name -> true).isEmpty()) {
@@ -115,21 +115,15 @@ final class SnapshotFiles {
   /** The snapshots of a persistence ID that match, newest first. */
   List<SnapshotName> find(String persistenceId, Predicate<SnapshotName> criteria)
       throws IOException {
-    Path directory = directory(persistenceId);
-    if (!Files.isDirectory(directory)) {
-      return List.of();
-    }
-    try (Stream<Path> paths = Files.list(directory)) {
-      return paths
-          .map(SnapshotName::of)
-          .flatMap(Optional::stream)
-          .filter(criteria)
-          .sorted(
-              Comparator.comparingLong(SnapshotName::sequenceNr)
-                  .thenComparingLong(SnapshotName::timestamp)
-                  .reversed())
-          .toList();
-    }
+    return FileStatus.listIfExists(directory(persistenceId)).stream()
+        .map(SnapshotName::of)
+        .flatMap(Optional::stream)
+        .filter(criteria)
+        .sorted(
+            Comparator.comparingLong(SnapshotName::sequenceNr)
+                .thenComparingLong(SnapshotName::timestamp)
+                .reversed())
+        .toList();
   }
 
   void delete(String persistenceId, Predicate<SnapshotName> criteria) throws IOException {

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -11,7 +12,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * Verifies every checksum in a stopped node's data directory: all log records, all snapshots and
@@ -133,21 +133,19 @@ public final class StoreCheck {
   }
 
   private static List<Path> directories(Path parent) throws IOException {
-    return list(parent).stream().filter(Files::isDirectory).toList();
-  }
-
-  private static List<Path> list(Path parent) throws IOException {
-    if (!Files.isDirectory(parent)) {
-      return List.of();
+    List<Path> directories = new ArrayList<>();
+    for (Path entry : FileStatus.listIfExists(parent)) {
+      if (FileStatus.isDirectory(entry)) {
+        directories.add(entry);
+      }
     }
-    try (Stream<Path> paths = Files.list(parent)) {
-      return paths.sorted().toList();
-    }
+    return directories;
   }
 
   private void checkSnapshots(String persistenceId, Path directory) throws IOException {
     List<SnapshotFiles.SnapshotName> names = new ArrayList<>();
-    list(directory).forEach(path -> SnapshotFiles.SnapshotName.of(path).ifPresent(names::add));
+    FileStatus.list(directory)
+        .forEach(path -> SnapshotFiles.SnapshotName.of(path).ifPresent(names::add));
     for (SnapshotFiles.SnapshotName name : names) {
       snapshots++;
       try (Storage.File file = storage.open(name.path())) {
@@ -168,7 +166,7 @@ public final class StoreCheck {
   }
 
   private void countWaiting() throws IOException {
-    for (Path path : list(data.commit())) {
+    for (Path path : FileStatus.listIfExists(data.commit())) {
       if (path.toString().endsWith(CommitLog.SUFFIX)) {
         try (Storage.File file = storage.open(path)) {
           countWaiting(new CommitLog.Reader(file));

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.RandomName;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -9,7 +10,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,26 +27,24 @@ record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) 
 
   /** Finishes the purges that a crash interrupted and empties the trash. */
   void empty() throws IOException {
-    try (Stream<Path> entries = Files.list(data.trash())) {
-      for (Path entry : (Iterable<Path>) entries::iterator) {
-        Path intent = entry.resolve(INTENT);
-        if (Files.exists(intent)) {
-          String name = Files.readString(intent, StandardCharsets.US_ASCII);
-          // An empty intent file was never completed, so nothing was moved.
-          if (name.endsWith("\n")) {
-            log.info("Finishing an interrupted deletion: {}", name.strip());
-            move(entry, name.strip());
-          }
+    for (Path entry : FileStatus.list(data.trash())) {
+      Path intent = entry.resolve(INTENT);
+      if (FileStatus.isDirectory(entry) && FileStatus.exists(intent)) {
+        String name = Files.readString(intent, StandardCharsets.US_ASCII);
+        // An empty intent file was never completed, so nothing was moved.
+        if (name.endsWith("\n")) {
+          log.info("Finishing an interrupted deletion: {}", name.strip());
+          move(entry, name.strip());
         }
-        PrivateDirectory.delete(entry);
       }
+      PrivateDirectory.delete(entry);
     }
   }
 
   /** Durably removes the directories with this name. Their space is free on return. */
   void remove(String name) throws IOException {
     Path earlier = unfinished.get(name);
-    if (earlier != null && Files.exists(earlier)) {
+    if (earlier != null && FileStatus.exists(earlier)) {
       for (Path directory : List.of(earlier, data.trash(), data.journal(), data.snapshots())) {
         storage.syncDirectory(directory);
       }
@@ -61,18 +59,18 @@ record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) 
   private void remove(String name, Path entry) throws IOException {
     Path journal = data.journal().resolve(name);
     Path snapshots = data.snapshots().resolve(name);
-    if (!Files.exists(journal) && !Files.exists(snapshots)) {
+    if (!FileStatus.exists(journal) && !FileStatus.exists(snapshots)) {
       return;
     }
     boolean hasAllEvents =
-        Files.exists(journal) && !Files.exists(journal.resolve(DeletionMark.FILE));
-    if (hasAllEvents && Files.exists(snapshots)) {
+        FileStatus.exists(journal) && !FileStatus.exists(journal.resolve(DeletionMark.FILE));
+    if (hasAllEvents && FileStatus.exists(snapshots)) {
       // The snapshots are not essential, so delete them first. That avoids the intent file, which
       // could not be written on a full disk.
       PrivateDirectory.delete(snapshots);
       storage.syncDirectory(data.snapshots());
     }
-    if (!Files.exists(snapshots)) {
+    if (!FileStatus.exists(snapshots)) {
       Files.move(journal, entry, StandardCopyOption.ATOMIC_MOVE);
       storage.syncDirectory(data.trash());
       storage.syncDirectory(data.journal());
@@ -128,7 +126,7 @@ record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) 
   }
 
   private static void moveIfPresent(Path from, Path to) throws IOException {
-    if (Files.exists(from)) {
+    if (FileStatus.exists(from)) {
       Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
     }
   }

@@ -49,10 +49,12 @@ import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
+import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -142,6 +144,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private EmbeddedStore store;
   private DiskSpace space;
   private StoredIdentity identity;
+  private volatile List<Path> entriesAtStart; // of the directory with the Raft logs
   private PeerStatuses statuses;
   private GroupMembership members;
   private Controller controller;
@@ -182,6 +185,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         Detachment.release(store, settings.directory(), identity, group);
       }
     }
+    entriesAtStart = FileStatus.list(settings.directory());
     statuses = new PeerStatuses(exchange, identity, this::onStatus);
     members = new GroupMembership(settings, store, identity, groups, leadership, statuses);
     controller = new Controller(members, this::survey);
@@ -350,7 +354,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
             Math.min(identity.current().changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
             settings.failureAfter(),
             this::leaderHasChanged);
-    return new LocalReplica(group, store, settings.directory());
+    return new LocalReplica(group, store, settings.directory(), entriesAtStart);
   }
 
   private ReplicaStateMachine createMachine(LocalReplica group) {

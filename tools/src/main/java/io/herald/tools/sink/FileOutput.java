@@ -3,6 +3,7 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
+import io.herald.protocol.file.FileStatus;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output.Reopening;
@@ -332,7 +333,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private boolean tryOpen() throws IOException {
       path = in(workDirectory);
       Files.createDirectories(path.toAbsolutePath().getParent());
-      if (isMoved() && Files.exists(in(outputDirectory))) {
+      if (isMoved() && FileStatus.exists(in(outputDirectory))) {
         return false;
       }
       boolean isNew = gzip || !rotateInterval.isZero();

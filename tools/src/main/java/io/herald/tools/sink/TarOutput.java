@@ -1,6 +1,7 @@
 package io.herald.tools.sink;
 
 import io.herald.client.ClientSettings;
+import io.herald.protocol.file.FileStatus;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.sink.TarArchive.Compression;
@@ -143,7 +144,7 @@ public final class TarOutput extends BlockingOutput {
       Path target = directory.resolve(revised(name, revision));
       path = Path.of(target + PART);
       try {
-        archive = Files.exists(target) ? null : TarArchive.create(path, compression);
+        archive = FileStatus.exists(target) ? null : TarArchive.create(path, compression);
       } catch (FileAlreadyExistsException e) {
         LOG.debug("{} is being written by another process", path);
       }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
@@ -319,8 +320,8 @@ public final class FilesInput implements Input {
     /**
      * Whether the positions file does not exist yet. It is created even if there are no positions.
      */
-    boolean areNew() {
-      return file == null || !Files.exists(file);
+    boolean areNew() throws IOException {
+      return file == null || !FileStatus.exists(file);
     }
 
     Instant writtenAt() throws IOException {

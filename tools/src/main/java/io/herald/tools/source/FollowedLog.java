@@ -1,5 +1,6 @@
 package io.herald.tools.source;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -78,7 +79,7 @@ final class FollowedLog {
   record Siblings(
       Map<String, List<ExistingFile>> logs, Map<String, ExistingFile> files, FileTime changed) {
     static Siblings in(Path directory) throws IOException {
-      if (!Files.isDirectory(directory)) {
+      if (!FileStatus.isDirectory(directory)) {
         return new Siblings(Map.of(), Map.of(), null);
       }
       ExistingFile self =
@@ -202,7 +203,8 @@ final class FollowedLog {
 
   /** Whether files may have been created or renamed since the directory was searched. */
   private boolean hasNewNames() throws IOException {
-    return !Files.isDirectory(directory) || !Files.getLastModifiedTime(directory).equals(listed);
+    return !FileStatus.isDirectory(directory)
+        || !Files.getLastModifiedTime(directory).equals(listed);
   }
 
   /**

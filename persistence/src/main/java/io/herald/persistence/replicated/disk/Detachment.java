@@ -17,6 +17,7 @@ import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -95,7 +96,7 @@ public final class Detachment {
    */
   public static Outcome run(EmbeddedStore store, Path directory, boolean acceptsDamage)
       throws IOException {
-    if (acceptsDamage && Files.exists(kept(directory))) {
+    if (acceptsDamage && FileStatus.exists(kept(directory))) {
       throw new IllegalStateException(
           kept(directory) + " is left from an earlier recovery. Move it elsewhere first");
     }
@@ -157,8 +158,8 @@ public final class Detachment {
   }
 
   /** Whether a detach has modified the replica but not completed. */
-  public static boolean hasBegun(Path directory) {
-    return Files.exists(directory.resolve(BEGUN));
+  public static boolean hasBegun(Path directory) throws IOException {
+    return FileStatus.exists(directory.resolve(BEGUN));
   }
 
   private static void begin(Path directory) throws IOException {
@@ -218,9 +219,9 @@ public final class Detachment {
     }
   }
 
-  private Path files(int group) {
+  private Path files(int group) throws IOException {
     Path live = identity.current().directories(directory).get(group);
-    return Files.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
+    return FileStatus.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
   }
 
   /**
@@ -235,7 +236,7 @@ public final class Detachment {
       int holder = own.covering(group).orElse(group);
       if (KeySpace.hasMessages(group)
           && !own.founds(holder)
-          && Files.notExists(files(holder))
+          && !FileStatus.exists(files(holder))
           && ids.stream().noneMatch(id -> own.owns(holder, id))) {
         absent.add(group);
       }
@@ -260,7 +261,7 @@ public final class Detachment {
 
   private void checkIsComplete(DiskIdentity own, int number) throws IOException {
     Path group = files(number);
-    if (Files.notExists(group)
+    if (!FileStatus.exists(group)
         || !own.directories(directory).contains(group)
         || own.superseded(number)
         || !isMember(own.self(), group)

@@ -17,6 +17,7 @@ import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,7 +56,7 @@ public record StartupDiskCheck(
     Path directory = settings.directory();
     Endpoint self = settings.self();
     Optional<DiskIdentity> stored =
-        Files.exists(directory) ? Optional.of(DiskIdentity.read(directory)) : Optional.empty();
+        FileStatus.exists(directory) ? Optional.of(DiskIdentity.read(directory)) : Optional.empty();
     Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(nodes(stored));
     int bytesMax = // anything the others have stored must fit into the local Raft log
         IntStream.concat(
@@ -183,7 +184,7 @@ public record StartupDiskCheck(
     List<Integer> acknowledgedMore = new ArrayList<>();
     for (int number = 0; number < groups.size(); number++) {
       try {
-        if (Files.notExists(RaftFiles.quarantine(groups.get(number)))
+        if (!FileStatus.exists(RaftFiles.quarantine(groups.get(number)))
             && hasLostEntries(own, number, others)) {
           acknowledgedMore.add(number);
         }
@@ -192,9 +193,13 @@ public record StartupDiskCheck(
       }
     }
     // If the disk was rolled back, votes and entries may be missing from every group.
-    boolean isRestored = acknowledgedMore.stream().anyMatch(any -> Files.exists(groups.get(any)));
+    boolean isRestored = false;
+    for (int number : acknowledgedMore) {
+      isRestored |= FileStatus.exists(groups.get(number));
+    }
     for (int number = 0; number < groups.size(); number++) {
-      if (acknowledgedMore.contains(number) || (isRestored && Files.exists(groups.get(number)))) {
+      if (acknowledgedMore.contains(number)
+          || (isRestored && FileStatus.exists(groups.get(number)))) {
         losses.putIfAbsent(
             number,
             "this disk is missing data that it acknowledged, possibly because of a" + " restore");
@@ -260,7 +265,7 @@ public record StartupDiskCheck(
             + " those members are lost permanently, see herald cluster recover",
         number,
         reason);
-    if (Files.exists(group)) {
+    if (FileStatus.exists(group)) {
       Files.move(group, RaftFiles.quarantine(group), StandardCopyOption.ATOMIC_MOVE);
     } else {
       Files.createDirectories(RaftFiles.quarantine(group));
@@ -282,8 +287,8 @@ public record StartupDiskCheck(
   private boolean hasNothing(DiskIdentity own) throws IOException {
     for (Path files : files(own)) {
       if (own.bootstraps()
-          || Files.exists(RaftFiles.quarantine(files))
-          || (Files.exists(files) && !RaftFiles.hasNeverStarted(files))) {
+          || FileStatus.exists(RaftFiles.quarantine(files))
+          || (FileStatus.exists(files) && !RaftFiles.hasNeverStarted(files))) {
         return false;
       }
     }

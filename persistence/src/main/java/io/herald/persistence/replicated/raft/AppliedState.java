@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.raft;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles.DamagedException;
+import io.herald.protocol.file.FileStatus;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -45,7 +46,7 @@ public record AppliedState(long term, long index, Map<String, Long> lengths, lon
    */
   public static AppliedState read(Path group) throws IOException {
     Path file = file(group);
-    if (Files.notExists(file)) {
+    if (!FileStatus.exists(file)) {
       return initial();
     }
     byte[] content = Files.readAllBytes(file);

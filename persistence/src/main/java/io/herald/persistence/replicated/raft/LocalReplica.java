@@ -12,7 +12,6 @@ import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.Comparator;
@@ -91,15 +90,17 @@ public final class LocalReplica {
    * Creates an instance that is inactive until {@link #start}.
    *
    * @param directory contains the Raft logs of all groups
+   * @param entriesAtStart what that directory contained after the startup check
    */
-  public LocalReplica(ReplicaGroup group, EmbeddedStore store, Path directory) {
+  public LocalReplica(
+      ReplicaGroup group, EmbeddedStore store, Path directory, List<Path> entriesAtStart) {
     this.number = group.number();
     this.group = group;
     this.store = store;
     this.identity = group.keys().identity();
     this.self = identity.current().self();
     this.directory = directory;
-    this.isQuarantined = Files.exists(RaftFiles.quarantine(files()));
+    this.isQuarantined = entriesAtStart.contains(RaftFiles.quarantine(files()));
   }
 
   private Path files() {

@@ -2,8 +2,9 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.protocol.file.FileStatus;
+import java.io.IOException;
 import java.util.List;
-import java.util.stream.Stream;
 
 /**
  * The heap, disk space and catch-up bandwidth that all of a node's Raft replicas share.
@@ -25,6 +26,7 @@ public final class RaftBudget {
   private final ReplicaSettings settings;
   private final ByteThrottle received;
   private final ByteThrottle served;
+  private volatile List<String> listed = List.of();
 
   RaftBudget(ReplicaSettings settings) {
     this.settings = settings;
@@ -72,10 +74,15 @@ public final class RaftBudget {
    * The groups that have a Raft log on this node, by UUID. Ratis cannot be asked while it starts.
    */
   List<String> replicas() {
-    String[] names = settings.directory().toFile().list();
-    return Stream.ofNullable(names)
-        .flatMap(Stream::of)
-        .filter(name -> name.matches("[-0-9a-f]{36}"))
-        .toList();
+    try {
+      listed =
+          FileStatus.listIfExists(settings.directory()).stream()
+              .map(entry -> entry.getFileName().toString())
+              .filter(name -> name.matches("[-0-9a-f]{36}"))
+              .toList();
+    } catch (IOException unreadable) {
+      // The previous listing is good enough to divide a budget.
+    }
+    return listed;
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft.workarounds;
 
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -115,7 +116,7 @@ public final class RaftFiles implements StateMachine.DataApi {
    */
   public void begin(List<RaftPeer> founders) throws IOException {
     Path file = directory.resolve(CONFIGURATION);
-    if (!founders.isEmpty() && Files.notExists(file)) {
+    if (!founders.isEmpty() && !FileStatus.exists(file)) {
       PrivateDirectory.replace(
           file,
           LogEntryProto.newBuilder()
@@ -131,7 +132,7 @@ public final class RaftFiles implements StateMachine.DataApi {
   /** The configuration that Ratis keeps outside a group's log; empty if there is none. */
   public static Optional<LogEntryProto> configuration(Path group) throws IOException {
     Path file = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME).resolve(CONFIGURATION);
-    return Files.exists(file)
+    return FileStatus.exists(file)
         ? Optional.of(LogEntryProto.parseFrom(Files.readAllBytes(file)))
         : Optional.empty();
   }
@@ -139,8 +140,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   /** Whether Ratis has created a group's directory but has never started the group. */
   public static boolean hasNeverStarted(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
-    return Files.exists(group)
-        && Files.notExists(current.resolve(CONFIGURATION))
+    return FileStatus.exists(group)
+        && !FileStatus.exists(current.resolve(CONFIGURATION))
         && hasNoEntries(group);
   }
 
@@ -181,12 +182,10 @@ public final class RaftFiles implements StateMachine.DataApi {
   /** The files of a group's log, in order. */
   private static List<Segment> segments(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
-    if (Files.notExists(current)) {
-      return List.of();
-    }
-    try (Stream<Path> files = Files.list(current)) {
-      return files.flatMap(Segment::of).sorted(Comparator.comparingLong(Segment::first)).toList();
-    }
+    return FileStatus.listIfExists(current).stream()
+        .flatMap(Segment::of)
+        .sorted(Comparator.comparingLong(Segment::first))
+        .toList();
   }
 
   /**
@@ -344,7 +343,7 @@ public final class RaftFiles implements StateMachine.DataApi {
   @Override
   public CompletableFuture<Void> flush(long index) {
     try {
-      if (open.isEmpty() || Files.notExists(open.get())) {
+      if (open.isEmpty() || !FileStatus.exists(open.get())) {
         names.sync(directory);
         open = openSegment();
       }
@@ -386,7 +385,7 @@ public final class RaftFiles implements StateMachine.DataApi {
   public static void restoreVote(Path group) throws IOException {
     Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     Path kept = current.resolve(KEPT_VOTE);
-    if (Files.exists(kept) && intactVote(current).isEmpty()) {
+    if (FileStatus.exists(kept) && intactVote(current).isEmpty()) {
       PrivateDirectory.replace(current.resolve(VOTE), Files.readAllBytes(kept));
     }
   }
@@ -398,14 +397,14 @@ public final class RaftFiles implements StateMachine.DataApi {
   public static void deleteAll(Path directory) throws IOException {
     Path gone = directory.resolveSibling(directory.getFileName() + ".gone");
     PrivateDirectory.delete(gone); // left over from an earlier run
-    if (Files.exists(directory)) {
+    if (FileStatus.exists(directory)) {
       PrivateDirectory.delete(Files.move(directory, gone, StandardCopyOption.ATOMIC_MOVE));
     }
   }
 
   private static Optional<String> intactVote(Path current) throws IOException {
     Path vote = current.resolve(VOTE);
-    return Optional.of(Files.exists(vote) ? Files.readString(vote) : "")
+    return Optional.of(FileStatus.exists(vote) ? Files.readString(vote) : "")
         .filter(lines -> lines.contains("\nterm=") && lines.endsWith("\n"));
   }
 
