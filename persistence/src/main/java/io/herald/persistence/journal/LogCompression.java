@@ -95,9 +95,13 @@ final class LogCompression {
     return store.dataDirectory().journal().resolve(EscapedName.of(persistenceId));
   }
 
-  /** When a file was last added to a log, in epoch milliseconds; 0 if the log does not exist. */
+  /** When a file was last added to a log, in epoch milliseconds; 0 if that is unknown. */
   long modifiedMillis(String persistenceId) {
-    return directory(persistenceId).toFile().lastModified();
+    try {
+      return Files.getLastModifiedTime(directory(persistenceId)).toMillis();
+    } catch (IOException unknown) {
+      return 0; // this only orders the work
+    }
   }
 
   /** Does not open the log, because after a crash that costs an fsync. */

@@ -1,6 +1,8 @@
 package io.herald.protocol.file;
 
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.AccessMode;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -41,6 +43,16 @@ public final class FileStatus {
 
   public static boolean isRegularFile(Path path, LinkOption... options) throws IOException {
     return of(path, options).filter(BasicFileAttributes::isRegularFile).isPresent();
+  }
+
+  /** Whether this user may read a file that exists. */
+  public static boolean isReadable(Path path) throws IOException {
+    try {
+      path.getFileSystem().provider().checkAccess(path, AccessMode.READ);
+      return true;
+    } catch (AccessDeniedException denied) {
+      return false;
+    }
   }
 
   /**

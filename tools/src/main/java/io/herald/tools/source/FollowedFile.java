@@ -1,5 +1,6 @@
 package io.herald.tools.source;
 
+import io.herald.protocol.file.FileStatus;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
@@ -7,7 +8,6 @@ import java.io.InputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.Charset;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -281,7 +281,7 @@ final class FollowedFile {
     if (!isAsOld || (!isCompressed && found.size() < readTo)) {
       return false;
     }
-    if (!Files.isReadable(found.path()) && found.isSameFile()) {
+    if (!FileStatus.isReadable(found.path()) && found.isSameFile()) {
       return true; // the error is reported when the file is opened
     }
     long trailer = isCompressed && isComplete ? FileText.gzipTrailer(found.path()) : 0;
@@ -376,7 +376,7 @@ final class FollowedFile {
   void skip(ExistingFile found) throws IOException {
     isComplete = FileText.isCompressed(path);
     readTo = isComplete ? 0 : found.size();
-    if (fingerprint.length() < readTo - Integer.BYTES && Files.isReadable(path)) {
+    if (fingerprint.length() < readTo - Integer.BYTES && FileStatus.isReadable(path)) {
       int unit = LineEncoding.of(target.encoding(), EMPTY).lineFeed().length;
       long text = FileText.of(found).lengthWithoutNuls(readTo);
       readTo = (text + unit - 1) / unit * unit;
