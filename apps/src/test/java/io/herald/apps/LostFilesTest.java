@@ -63,17 +63,17 @@ class LostFilesTest {
     node.stop();
     assertThat(verify(0)).contains("nothing is damaged");
     deleteSegment();
-    assertThat(verify(1)).contains("MISSING_FILE", "segment|orders", "from 1 to 5 are lost");
+    assertThat(verify(1)).contains("MISSING_FILE", "segment|orders", "from 1 to 5 are missing");
 
     Path clean = data.resolve("clean");
     byte[] mark = Files.readAllBytes(clean);
     Files.delete(clean); // as after a crash
-    assertThat(verify(1)).contains("MISSING_FILE", "segment|orders", "from 1 on are lost");
+    assertThat(verify(1)).contains("MISSING_FILE", "segment|orders", "from 1 on are missing");
 
     Files.write(clean, mark);
     List<String> repairs = node.startAgain();
     assertThat(repairs).hasSize(1);
-    assertThat(repairs.get(0)).contains("segment|orders", "from 1 to 5 are lost");
+    assertThat(repairs.get(0)).contains("segment|orders", "from 1 to 5 are missing");
     node.stop();
   }
 }

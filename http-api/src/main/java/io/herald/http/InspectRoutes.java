@@ -226,7 +226,8 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
             .flatMap(partition -> partition.answer().channels().stream())
             .allMatch(channel -> channel.differences().isEmpty())
         && counts.partitions().stream()
-            .allMatch(each -> each.answer().archive().differences().isEmpty());
+            .map(each -> each.answer())
+            .allMatch(each -> each.archive().differences().isEmpty() && each.missing().isEmpty());
   }
 
   private CompletionStage<Trace> trace(Exchange exchange) {

@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 /**
  * Finds segments that are listed in a manifest but have no log. A finished segment at the start of
  * a partition may legitimately be missing if its deletion was interrupted, and an archived segment
- * needs no log.
+ * needs no log, nor does one that an operator has declared lost.
  */
 public final class MissingSegments implements StoreCheck.Contents {
   private static final String MANIFEST = "manifest|";
@@ -121,7 +121,11 @@ public final class MissingSegments implements StoreCheck.Contents {
       boolean hadMessages = segment.isOpen() ? readTo > segment.baseOffset() : segment.bytes() > 0;
       boolean isThere = exists.test(id);
       boolean mayBeDeleted = isFirst && segment.endOffset() <= finishedTo;
-      if (hadMessages && !isThere && !mayBeDeleted && !segment.isArchived()) {
+      if (hadMessages
+          && !isThere
+          && !mayBeDeleted
+          && !segment.isArchived()
+          && segment.readableCount() > 0) {
         missing.add(id);
       }
       isFirst &= !isThere;

@@ -305,7 +305,7 @@ public final class TopicCommand extends CommandGroup {
   @Command(
       name = "skip-lost",
       description =
-          "Make all channels skip the messages whose objects in the archive are permanently lost.")
+          "Make all channels skip the messages whose files or archived objects are permanently lost.")
   void skipLost(
       @Mixin NodeOptions node,
       @Mixin Subject.OfTopic topic,
@@ -330,9 +330,7 @@ public final class TopicCommand extends CommandGroup {
     List<String> lines = new ArrayList<>();
     for (Row<LostMessages> row : lost.partitions()) {
       if (row.answer().objects() > 0) {
-        lines.add(
-            "partition %d: offsets %s"
-                .formatted(row.partition(), String.join(", ", row.answer().offsets())));
+        lines.add("partition %d: %s".formatted(row.partition(), lostOffsets(row.answer())));
         row.answer()
             .channels()
             .forEach(
@@ -340,19 +338,31 @@ public final class TopicCommand extends CommandGroup {
                     lines.add("  %s: %d unfinished".formatted(each.channel(), each.discarded())));
       }
     }
+    boolean isIncomplete = lost.partitions().stream().anyMatch(row -> row.answer().isIncomplete());
     String verb = lost.isDryRun() ? "would skip " : "skipped ";
     lines.add(
         lines.isEmpty()
             ? "found no lost messages in topic " + lost.topic()
             : verb
+                + (isIncomplete ? "at least " : "")
                 + TextTable.count(lost.messages(), "lost message")
                 + " in topic "
                 + lost.topic());
     if (lost.remaining() > 0) {
       lines.add(
-          TextTable.count(lost.remaining(), "more object") + " may be lost; run the command again");
+          TextTable.count(lost.remaining(), "more segment")
+              + " may be lost; run the command again");
     }
     return lines;
+  }
+
+  private static String lostOffsets(LostMessages lost) {
+    String known = "offsets " + String.join(", ", lost.offsets());
+    if (!lost.isIncomplete()) {
+      return known;
+    }
+    String open = "the open segment, whose end is unknown";
+    return lost.offsets().isEmpty() ? open : known + ", and the rest of " + open;
   }
 
   @Command(name = "delete", description = "Delete a topic with its channels and messages.")

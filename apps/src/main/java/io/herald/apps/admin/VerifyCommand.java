@@ -148,6 +148,17 @@ public final class VerifyCommand implements Callable<Integer> {
     return unchecked.isEmpty() ? CLEAN : NOT_ASKED;
   }
 
+  private static List<String> missingLines(ConsistencyReport report) {
+    List<String> lines = new ArrayList<>();
+    for (OfTopic<PartitionMessageCounts> topic : report.topics()) {
+      for (Row<PartitionMessageCounts> row : topic.partitions()) {
+        String subject = "difference in %s/%d: ".formatted(topic.topic(), row.partition());
+        row.answer().missing().ifPresent(each -> lines.add(subject + text(each)));
+      }
+    }
+    return lines;
+  }
+
   private record ArchiveRow(String partition, ArchiveCheck check) {}
 
   private static Stream<ArchiveRow> archives(ConsistencyReport report) {
@@ -207,6 +218,9 @@ public final class VerifyCommand implements Callable<Integer> {
                 .formatted(row.topic(), row.partition(), row.counts().channel(), text(difference)));
       }
     }
+    List<String> missing = missingLines(counts);
+    lines.addAll(missing);
+    differences += missing.size();
     lines.addAll(archiveLines(counts));
     differences += archives(counts).mapToInt(row -> row.check().differences().size()).sum();
     long channels =

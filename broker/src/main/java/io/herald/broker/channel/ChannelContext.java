@@ -8,8 +8,12 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
+import io.herald.broker.keeper.StoreErrorLog;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.Discards;
 import io.herald.cluster.leadership.Ownership;
+import io.herald.persistence.journal.FileErrors;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -74,11 +78,17 @@ record ChannelContext(
   }
 
   /**
-   * Logs a failed read, unless the archive caused it, which is logged once for the whole node.
-   * Reads also fail at the end of a shutdown, because streams can stop before the channel does.
+   * Logs a failed read, unless the archive or a missing segment caused it, which is logged
+   * elsewhere. Reads also fail at the end of a shutdown, because streams can stop before the
+   * channel does.
    */
   void logUnreadable(String what, Throwable failure) {
-    if (NodeArchive.causeOf(failure).isEmpty() && !shared.directory().isDraining()) {
+    if (NodeArchive.causeOf(failure).isPresent() || shared.directory().isDraining()) {
+      return;
+    } else if (BrokerException.unwrap(failure) instanceof IOException unreadable) {
+      StoreErrorLog.report(
+          spec.toString(), "cannot read " + what + ": " + FileErrors.describe(unreadable));
+    } else {
       log().error("{}: cannot read {}; retrying", spec, what, failure);
     }
   }

@@ -13,6 +13,9 @@ import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.ReadMemory.Permit;
 import io.herald.broker.loop.FairScheduler;
 import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.SegmentArchive.Damage;
+import io.herald.persistence.partition.ArchivedCopy.Loss;
+import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.TopicName;
@@ -30,8 +33,9 @@ import scala.jdk.javaapi.OptionConverters;
 
 /**
  * Reads a segment from the store as a stream with backpressure. Only a few batches of a stream are
- * in memory at a time, and {@link ReadMemory} limits the number of streams. If the segment is in
- * the archive and that is unavailable, a read fails with an {@link ArchiveException}.
+ * in memory at a time, and {@link ReadMemory} limits the number of streams. If the segment is in an
+ * archive that is unavailable, or its files are missing, a read fails with an {@link
+ * ArchiveException}.
  */
 public final class HistoryReader {
   private static final int GROUP_BYTES = 256 * 1024;
@@ -134,8 +138,11 @@ public final class HistoryReader {
         isPulling = false;
         isOver = isCancelled || group.isEmpty();
         if (!isOver) {
-          long next = group.get().get(group.get().size() - 1).sequenceNr() + 1;
-          rest = rest.from(next);
+          EventEnvelope last = group.get().get(group.get().size() - 1);
+          rest = rest.from(last.sequenceNr() + 1);
+          if (batch(last).endOffset() >= rest.endOffset()) {
+            rest = rest.below(0); // so that a new stream does not take its emptiness for a loss
+          }
         }
       }
       if (isOver) {
@@ -246,6 +253,33 @@ public final class HistoryReader {
     return forClient(stored, memory.runForClient(() -> scan(stored, visitor)));
   }
 
+  /**
+   * Finds what is missing from a segment that is not archived.
+   *
+   * @param isSuspect false to read only its first and last batches, unless one of them is missing
+   */
+  public CompletionStage<Damage> findDamage(
+      ReadReply.Locator locator, Segment segment, boolean isSuspect) {
+    ReadReply.Stored whole = locator.locate(segment, 1);
+    Supplier<CompletionStage<Damage>> readAll =
+        () ->
+            memory
+                .runForClient(() -> first(whole, new SegmentEvents(whole, journal).damage(segment)))
+                .thenApply(Optional::orElseThrow);
+    if (isSuspect) {
+      return readAll.get();
+    }
+    long lastIndexed = segment.index().floorSequenceNr(segment.endOffset() - 1);
+    return scanForClient(whole, batch -> false)
+        .thenCompose(any -> scanForClient(locator.locate(segment, lastIndexed), batch -> true))
+        .thenApply(any -> new Damage(Loss.NONE, segment.messageCount()))
+        .exceptionallyCompose(
+            failure ->
+                NodeArchive.causeOf(failure).isPresent()
+                    ? readAll.get()
+                    : CompletableFuture.failedStage(failure));
+  }
+
   /** Limits how long a client's read waits for an archive that hangs. */
   public <T> CompletionStage<T> forClient(ReadReply.Stored stored, CompletionStage<T> read) {
     return stored.isEvicted() ? archive.unlessHanging(read) : read;
@@ -290,12 +324,8 @@ public final class HistoryReader {
    * may have written further messages, which were never acknowledged.
    */
   private Source<EventEnvelope, akka.NotUsed> events(ReadReply.Stored stored) {
-    return SegmentEvents.of(
-            stored,
-            () ->
-                journal.currentEventsByPersistenceId(
-                    stored.persistenceId(), stored.fromSequenceNr(), Long.MAX_VALUE),
-            archive)
+    return new SegmentEvents(stored, journal)
+        .events(archive)
         .takeWhile(event -> batch(event).baseOffset() < stored.endOffset());
   }
 

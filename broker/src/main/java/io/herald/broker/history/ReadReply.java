@@ -1,5 +1,6 @@
 package io.herald.broker.history;
 
+import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.util.List;
@@ -32,17 +33,23 @@ public sealed interface ReadReply {
       long fromSequenceNr,
       long endOffset,
       long eventMessagesMax,
-      Supplier<Segment> current)
+      Supplier<Segment> current,
+      SegmentFiles files)
       implements ReadReply {
 
     /** A copy that excludes the events starting at or after this offset. */
     public Stored below(long offset) {
       return new Stored(
-          persistenceId, fromSequenceNr, Math.min(endOffset, offset), eventMessagesMax, current);
+          persistenceId,
+          fromSequenceNr,
+          Math.min(endOffset, offset),
+          eventMessagesMax,
+          current,
+          files);
     }
 
     Stored from(long sequenceNr) {
-      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current);
+      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current, files);
     }
 
     public boolean isArchived() {
@@ -54,6 +61,15 @@ public sealed interface ReadReply {
       Segment segment = current.get();
       return segment != null && segment.isEvicted();
     }
+  }
+
+  /** Handles a segment that is not archived, and that a read has found incomplete. Thread-safe. */
+  interface SegmentFiles {
+    /** Whether corruption or a power loss explains an early end, which readers then skip. */
+    boolean mayHaveLostItsEnd(Segment segment);
+
+    /** Reports that files are missing, and returns the failure of the read. */
+    ArchiveException missing(Segment segment);
   }
 
   /** Locates the events of a partition's segments. Thread-safe. */

@@ -1,21 +1,29 @@
 package io.herald.broker.inspect;
 
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_ABSENT;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.ArchiveAudit.BadObject;
+import io.herald.broker.history.MissingSegment;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
 
 /**
- * Verifies the message counts of all channels, and the archived segments; returns {@link
+ * Verifies the message counts of all channels, and that no segment is missing; returns {@link
  * PartitionMessageCounts}.
  *
  * @param archiveMillis how long the check of the archive may take
@@ -35,9 +43,14 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
    * @param firstOffset the first offset that can still be read
    * @param endOffset the offset that the next message gets
    * @param channels sorted by name
+   * @param missing the messages of segments that are neither archived nor in the store
    */
   public record PartitionMessageCounts(
-      long firstOffset, long endOffset, List<ChannelMessageCounts> channels, ArchiveCheck archive)
+      long firstOffset,
+      long endOffset,
+      List<ChannelMessageCounts> channels,
+      ArchiveCheck archive,
+      @JsonInclude(NON_ABSENT) Optional<Discrepancy> missing)
       implements PartitionResult {}
 
   /**
@@ -158,13 +171,51 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
 
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    long storeMillis = Math.min(archiveMillis, SkipLost.STORE_AUDIT_LIMIT.toMillis());
+    CompletionStage<Optional<Discrepancy>> onDisk =
+        partition
+            .findMissingSegments(Duration.ofMillis(storeMillis))
+            .thenApply(CheckConsistency::describe);
     partition.when(
         partition.auditArchive(Duration.ofMillis(archiveMillis), true, replyTo.cancellation()),
         replyTo,
-        audit -> count(partition, replyTo, ArchiveCheck.of(audit, partition.archive().id())));
+        audit -> {
+          ArchiveCheck archive = ArchiveCheck.of(audit, partition.archive().id());
+          partition.when(onDisk, replyTo, missing -> count(partition, replyTo, archive, missing));
+        });
   }
 
-  private static void count(PartitionAccess partition, ReplyTarget replyTo, ArchiveCheck archive) {
+  private static Optional<Discrepancy> describe(List<MissingSegment> missing) {
+    if (missing.isEmpty()) {
+      return Optional.empty();
+    }
+    OffsetRanges offsets =
+        missing.stream()
+            .map(
+                each ->
+                    each.damage()
+                        .loss()
+                        .offsets()
+                        .without(each.segment().archived().loss().offsets()))
+            .reduce(OffsetRanges.EMPTY, OffsetRanges::union);
+    String what =
+        missing.stream().anyMatch(MissingSegment::isEndUnknown)
+            ? "the open segment is missing from the store, with an unknown number of messages"
+            : "segments are missing from the store";
+    return Optional.of(
+        new Discrepancy(
+            what,
+            offsets.offsetCount(),
+            IntStream.range(0, Math.min(offsets.rangeCount(), Discrepancy.RANGES_MAX))
+                .mapToObj(n -> Discrepancy.range(offsets.start(n), offsets.end(n)))
+                .toList()));
+  }
+
+  private static void count(
+      PartitionAccess partition,
+      ReplyTarget replyTo,
+      ArchiveCheck archive,
+      Optional<Discrepancy> missing) {
     long releasedBefore = partition.releasedTo();
     long firstBefore = partition.firstOffset();
     partition.visitAll(
@@ -184,7 +235,8 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
                                         partition.tail(),
                                         against(partition, releasedBefore, firstBefore, audit)))
                         .toList(),
-                    archive)));
+                    archive,
+                    missing)));
   }
 
   /**

@@ -7,6 +7,7 @@ import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.ArchiveAudit.BadObject;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.history.MissingSegment;
 import io.herald.broker.inspect.CheckConsistency.Discrepancy;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.ChannelAccess;
@@ -34,15 +35,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives up on the messages whose only copy is a missing or corrupt object in the archive; returns
- * {@link LostMessages}. The intact parts of a corrupt object are kept. One write to the manifest
- * decides, and each channel applies it now or when it starts, so a crash leaves nothing half done.
+ * Gives up on the messages whose only copy is missing from the store, or is a missing or corrupt
+ * object in the archive; returns {@link LostMessages}. The intact parts of a segment are kept. One
+ * write to the manifest decides, and each channel applies it now or when it starts, so a crash
+ * leaves nothing half done.
  *
  * @param isArchiveLost whether objects count as lost although they were uploaded to another archive
  */
 public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements PartitionRequest {
   private static final Logger LOG = LoggerFactory.getLogger(SkipLost.class);
   private static final Duration AUDIT_LIMIT = Duration.ofSeconds(7);
+
+  /** Leaves time for the check of a segment that has just begun. */
+  static final Duration STORE_AUDIT_LIMIT = Duration.ofSeconds(3);
 
   /** Limits the size of the write to the manifest. */
   private static final int OBJECTS_MAX = 1000;
@@ -53,12 +58,13 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
   /**
    * The lost messages of one partition.
    *
-   * @param objects the number of missing or corrupt objects that are handled
+   * @param objects the number of segments that are handled, on the disk or in the archive
    * @param messages the number of messages that cannot be read from them, finished or not
    * @param discarded the unfinished ones, summed over the channels, or those that are held if there
    *     is no channel
    * @param offsets as {@code FIRST..LAST}; a compacted segment has gaps in its range
    * @param remaining the number of further objects that appear to be lost, and need another request
+   * @param isIncomplete whether the open segment is missing, and may have had further messages
    */
   public record LostMessages(
       int objects,
@@ -66,7 +72,8 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       long discarded,
       List<String> offsets,
       List<ChannelLoss> channels,
-      int remaining)
+      int remaining,
+      boolean isIncomplete)
       implements PartitionResult {}
 
   /** The lost messages that a channel has not finished. */
@@ -80,7 +87,11 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
         .thenCompose(
             preview -> {
               Collection<LostMessages> found = preview.as(LostMessages.class).values();
-              policy.check(found.stream().mapToLong(LostMessages::discarded).sum());
+              long discarded = found.stream().mapToLong(LostMessages::discarded).sum();
+              if (found.stream().anyMatch(LostMessages::isIncomplete)) {
+                policy.checkAtLeast(discarded);
+              }
+              policy.check(discarded);
               return policy == DiscardPolicy.DRY_RUN
                       || found.stream().allMatch(each -> each.objects() == 0)
                   ? CompletableFuture.completedStage(preview)
@@ -99,28 +110,43 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
    */
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    CompletionStage<List<MissingSegment>> onDisk = partition.findMissingSegments(STORE_AUDIT_LIMIT);
     partition.when(
         partition.auditArchive(AUDIT_LIMIT, !isChange(), replyTo.cancellation()),
         replyTo,
-        audit -> {
-          List<BadObject> lost = audit.bad().stream().filter(each -> !each.isLocal()).toList();
-          if (!audit.error().isEmpty()) {
-            replyTo.refuse(
-                Reason.NOT_AVAILABLE,
-                "nothing counts as lost while the archive is failing: " + audit.error());
-          } else if (lost.isEmpty()) {
-            replyTo.answer(new LostMessages(0, 0, 0, List.of(), List.of(), audit.unchecked()));
-          } else {
-            NodeArchive archive = partition.archive();
-            partition.when(
-                archive.unlessHanging(archive.currentId()),
-                replyTo,
-                id -> identified(partition, replyTo, audit, lost, id));
-          }
-        });
+        audit ->
+            partition.when(onDisk, replyTo, local -> audited(partition, replyTo, audit, local)));
   }
 
-  private void identified(
+  private void audited(
+      PartitionAccess partition,
+      ReplyTarget replyTo,
+      ArchiveAudit audit,
+      List<MissingSegment> local) {
+    List<BadObject> lost = audit.bad().stream().filter(each -> !each.isLocal()).toList();
+    if (!audit.error().isEmpty()) {
+      replyTo.refuse(
+          Reason.NOT_AVAILABLE,
+          "nothing counts as lost while the archive is failing: " + audit.error());
+    } else if (!lost.isEmpty()) {
+      NodeArchive archive = partition.archive();
+      partition.when(
+          archive.unlessHanging(archive.currentId()),
+          replyTo,
+          id -> {
+            if (isRightArchive(partition, replyTo, audit, lost, id)) {
+              findDamage(partition, replyTo, lost, local, audit.unchecked());
+            }
+          });
+    } else if (!local.isEmpty()) {
+      findDamage(partition, replyTo, lost, local, audit.unchecked());
+    } else {
+      replyTo.answer(new LostMessages(0, 0, 0, List.of(), List.of(), audit.unchecked(), false));
+    }
+  }
+
+  /** Rejects the request if not. */
+  private boolean isRightArchive(
       PartitionAccess partition,
       ReplyTarget replyTo,
       ArchiveAudit audit,
@@ -138,13 +164,16 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       replyTo.refuse(
           Reason.NOT_AVAILABLE,
           "another replica may have the objects, because not all have proved that they use this archive; see herald status");
-    } else {
-      findDamage(partition, replyTo, lost, audit.unchecked());
     }
+    return !replyTo.isAnswered();
   }
 
   private void findDamage(
-      PartitionAccess partition, ReplyTarget replyTo, List<BadObject> lost, int unchecked) {
+      PartitionAccess partition,
+      ReplyTarget replyTo,
+      List<BadObject> lost,
+      List<MissingSegment> local,
+      int unchecked) {
     NodeArchive archive = partition.archive();
     List<CompletableFuture<Lost>> damage = new ArrayList<>();
     int corrupt = 0;
@@ -152,16 +181,23 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       Segment segment = each.segment();
       if (each.isMissing()) {
         damage.add(
-            CompletableFuture.completedFuture(new Lost(segment, new Damage(Loss.of(segment), 0))));
+            CompletableFuture.completedFuture(
+                new Lost(segment, new Damage(Loss.of(segment), 0), false)));
       } else if (corrupt++ < CORRUPT_OBJECTS_MAX) {
         damage.add(
             archive
                 .findDamage(partition.id(), segment)
-                .thenApply(found -> new Lost(segment, found))
+                .thenApply(found -> new Lost(segment, found, false))
                 .toCompletableFuture());
       }
     }
-    int remaining = unchecked + lost.size() - damage.size();
+    for (MissingSegment each :
+        local.subList(0, Math.min(local.size(), OBJECTS_MAX - damage.size()))) {
+      damage.add(
+          CompletableFuture.completedFuture(
+              new Lost(each.segment(), each.damage(), each.isEndUnknown())));
+    }
+    int remaining = unchecked + lost.size() + local.size() - damage.size();
     partition.when(
         archive.unlessHanging(CompletableFuture.allOf(damage.toArray(CompletableFuture[]::new))),
         replyTo,
@@ -173,7 +209,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
                 remaining));
   }
 
-  private record Lost(Segment segment, Damage damage) {
+  private record Lost(Segment segment, Damage damage, boolean isEndUnknown) {
     Loss before() {
       return segment.archived().loss();
     }
@@ -212,12 +248,14 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
               IntStream.range(0, offsets.rangeCount())
                   .mapToObj(n -> Discrepancy.range(offsets.start(n), offsets.end(n)))
                   .toList();
+          boolean isIncomplete = lost.stream().anyMatch(Lost::isEndUnknown);
           long messages = lost.stream().mapToLong(Lost::messages).sum();
           apply(
               partition,
               replyTo,
               lost,
-              new LostMessages(lost.size(), messages, discarded, ranges, channels, remaining));
+              new LostMessages(
+                  lost.size(), messages, discarded, ranges, channels, remaining, isIncomplete));
         });
   }
 
@@ -232,7 +270,8 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       PartitionAccess partition, ReplyTarget replyTo, List<Lost> lost, LostMessages result) {
     if (!isChange() || lost.isEmpty()) {
       replyTo.answer(result);
-    } else if (policy == DiscardPolicy.REFUSE && result.discarded() > 0) {
+    } else if (policy == DiscardPolicy.REFUSE
+        && (result.discarded() > 0 || result.isIncomplete())) {
       // The caller has just counted none.
       replyTo.refuse(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
     } else {
@@ -252,7 +291,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       return;
     }
     LOG.warn(
-        "partition {}: skipped {} messages that are lost in the archive, as an operator has requested; channels had not finished {}",
+        "partition {}: skipped {} lost messages, as an operator has requested; channels had not finished {}",
         partition.id(),
         result.messages(),
         result.discarded());

@@ -302,7 +302,7 @@ final class Compaction {
           run.freedBytes += old.bytes() - state.bytes();
           next(Optional.empty());
         };
-    log.cleaner().replace(old, event, replaced, this::end);
+    log.cleaner().replace(event, replaced, this::end);
   }
 
   private record ChunkRead(SegmentState state) {}

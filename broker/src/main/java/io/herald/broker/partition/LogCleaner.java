@@ -8,6 +8,7 @@ import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
@@ -19,11 +20,16 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.stream.Collectors;
 
 /**
  * Deletes the segments of a {@link PartitionLog} that {@link SegmentPlanner} has chosen. Part of
  * the actor {@link TopicPartition}.
+ *
+ * <p>A segment leaves the manifest's list before its data is purged. A listed segment without data
+ * is therefore a fault, also after a crash; see {@link SegmentAuditor}.
  *
  * <p>If the topic is full, unfinished messages are dropped in three steps, each of which resumes
  * after a restart. First, the manifest records the cutoff offset, so that no channel can seek below
@@ -44,8 +50,10 @@ final class LogCleaner {
   private final PartitionId id;
   private final KeptState<ManifestEvent, ManifestState> manifest;
   private final PartitionLog log;
+  private final Set<Long> unlisting = new HashSet<>(); // until the manifest has dropped them
   private final Set<Long> purging = new HashSet<>(); // segments being deleted
   private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // of those, the ones not started
+  private int deletions; // calls of delete whose purges have not been queued yet
   private long droppingTo;
   private long blockedBelow; // segments below this offset are being replaced
 
@@ -72,7 +80,7 @@ final class LogCleaner {
   }
 
   boolean isBeingDeleted(Segment segment) {
-    return purging.contains(segment.number());
+    return unlisting.contains(segment.number()) || purging.contains(segment.number());
   }
 
   /** Whether a segment still has all its messages, and none are being deleted. */
@@ -82,7 +90,7 @@ final class LogCleaner {
 
   /** Whether segments are being deleted. */
   boolean isDeleting() {
-    return !purging.isEmpty();
+    return deletions > 0 || !unlisting.isEmpty() || !purging.isEmpty();
   }
 
   /**
@@ -100,12 +108,64 @@ final class LogCleaner {
     }
   }
 
-  /** Deletes segments; {@code deleted} then receives their size, or 0 after a failure. */
+  /**
+   * Deletes finished segments, and those that have been replaced.
+   *
+   * @param segments the listed ones must be the oldest of the partition
+   * @param deleted receives their size, or 0 after a failure
+   */
   void delete(List<Segment> segments, LongConsumer deleted) {
+    if (segments.isEmpty() && obsolete().isEmpty()) {
+      deleted.accept(0);
+      return;
+    }
+    Set<Long> obsolete = obsolete().stream().map(Segment::number).collect(Collectors.toSet());
+    List<Segment> listed =
+        segments.stream().filter(each -> !obsolete.contains(each.number())).toList();
+    listed.forEach(each -> unlisting.add(each.number()));
+    CompletableFuture<List<Segment>> purgeable = new CompletableFuture<>();
+    if (listed.isEmpty()) {
+      purgeable.complete(obsolete());
+    } else {
+      unlist(listed, purgeable);
+    }
+    deletions++;
+    log.when(
+        purgeable.thenCompose(all -> log.synced().thenApply(done -> all)),
+        (all, never) -> {
+          deletions--;
+          purgeAll(all, failed -> deleted.accept(failed ? 0 : SegmentPlanner.bytes(segments)));
+        });
+  }
+
+  /** The segments that the manifest no longer lists, and whose data may still exist. */
+  private List<Segment> obsolete() {
+    return manifest.state().replaced().stream().filter(each -> !each.isOpen()).toList();
+  }
+
+  /** Retries until it is stored. On a full disk, that may need the space of these segments. */
+  private void unlist(List<Segment> listed, CompletableFuture<List<Segment>> purgeable) {
+    long from = listed.get(0).baseOffset();
+    long to = listed.get(listed.size() - 1).endOffset();
+    manifest.persist(
+        List.of(new ManifestEvent.SegmentsCarriedOver(from, to, 0, 0, 0, OffsetIndex.EMPTY, 0)),
+        () -> {
+          listed.forEach(each -> unlisting.remove(each.number()));
+          purgeable.complete(obsolete());
+        },
+        () -> {
+          if (shared.reserve().refusal(log.key) != null) {
+            purgeable.complete(listed);
+          }
+          unlist(listed, purgeable);
+        });
+  }
+
+  private void purgeAll(List<Segment> segments, Consumer<Boolean> hasFailed) {
     log.when(
         CompletableFuture.allOf(
             segments.stream().map(this::delete).toArray(CompletableFuture<?>[]::new)),
-        (done, failure) -> deleted.accept(failure == null ? SegmentPlanner.bytes(segments) : 0));
+        (done, failure) -> hasFailed.accept(failure != null));
   }
 
   /**
@@ -116,24 +176,12 @@ final class LogCleaner {
     blockedBelow = offset;
   }
 
-  /**
-   * Replaces a segment with a smaller one, and then deletes the original.
-   *
-   * @param event describes the replacement
-   */
-  void replace(
-      Segment old,
-      ManifestEvent.SegmentsCarriedOver event,
-      Runnable onPersisted,
-      Runnable onFailed) {
+  /** Replaces a segment with a smaller one, and then deletes the original. */
+  void replace(ManifestEvent.SegmentsCarriedOver event, Runnable onPersisted, Runnable onFailed) {
     manifest.persist(
         List.of(event),
         () -> {
-          delete( // it may have been archived since
-              manifest.state().replaced().stream()
-                  .filter(each -> each.number() == old.number())
-                  .toList(),
-              bytes -> {});
+          delete(List.of(), bytes -> {});
           onPersisted.run();
         },
         onFailed);

@@ -36,8 +36,10 @@ import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.EventWriter;
+import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
@@ -52,6 +54,7 @@ import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
@@ -131,6 +134,7 @@ final class PartitionLog {
   private final DedupMemory keyMemory;
   private final LogCleaner cleaner;
   private final Tiering tiering;
+  final SegmentAuditor auditor = new SegmentAuditor(this);
   private volatile ManifestState latest; // for readers on other threads
   private final DiskReserve reserve;
   private final EventWriter writer; // null if the store has none
@@ -166,6 +170,9 @@ final class PartitionLog {
    * former leader, so only with Cassandra does each leader start a new segment.
    */
   private boolean isOpenSegmentOurs;
+
+  /** Whether the files of the open segment are gone. Nothing is written until that is resolved. */
+  private boolean isOpenSegmentMissing;
 
   private boolean isResuming; // from a passivation, until the segment is recovered
   private int pendingStages;
@@ -363,9 +370,19 @@ final class PartitionLog {
         BACKOFF.delay(recoveryRetries++), context.getSelf(), new TopicPartition.Resumed(recover));
   }
 
+  /** Whether the open segment, which has just been recovered, has had messages and has no files. */
+  boolean findsOpenSegmentMissing() {
+    return writer != null && segmentId != null && writer.isMissing(segmentId) && !isRestoring();
+  }
+
+  /** Raises the tail before the first recovery; see {@link SegmentAuditor#findKnownEnd}. */
+  void hasReached(long offset) {
+    tail = offset;
+  }
+
   void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
-    recoveryRetries = 0;
+    isOpenSegmentMissing = findsOpenSegmentMissing();
     lastSequenceNr = reply.lastSequenceNr();
     if (writer != null) {
       stopSegmentActor();
@@ -385,12 +402,80 @@ final class PartitionLog {
       writesFrom = Math.max(writesFrom, recovered.nextOffset());
     }
     isResuming = false;
-    tail = Math.max(recovered.nextOffset(), manifest.state().openSegment().baseOffset());
+    Segment open = manifest.state().openSegment();
+    long storedTo = Math.max(recovered.nextOffset(), open.baseOffset());
+    if (isOpenSegmentMissing) {
+      tail = Math.max(tail, storedTo);
+      var unused = auditor.missing(open);
+      recoverLater();
+      return;
+    }
+    tail = storedTo;
+    recoveryRetries = 0;
     if (needsOwnSegment()) {
       roll();
     } else {
       isDown = false;
     }
+  }
+
+  boolean isOpenSegmentMissing() {
+    return isOpenSegmentMissing;
+  }
+
+  /** Whether the open segment has a known end, and {@link #declareLost} can seal it there. */
+  boolean canSkipOpenSegment() {
+    return writer != null && !isOpenSegmentMissing;
+  }
+
+  /**
+   * Stores that messages are lost. If some are in the open segment, that is sealed first.
+   *
+   * @return false if the open segment is busy or has grown, in which case nothing is changed
+   */
+  boolean declareLost(List<MessagesLost> losses, Runnable onPersisted, Runnable onFailed) {
+    Segment open = manifest.state().openSegment();
+    Optional<Loss> inOpen =
+        losses.stream()
+            .filter(each -> each.segment() == open.number())
+            .map(MessagesLost::loss)
+            .findAny();
+    if (inOpen.isEmpty()) {
+      persist(List.copyOf(losses), onPersisted, onFailed);
+      return true;
+    }
+    boolean hasGrown =
+        inOpen.get().includesEnd()
+            && tail > open.baseOffset()
+            && !inOpen.get().offsets().contains(tail - 1);
+    if (hasGrown || writing != null || segmentActor != null || manifest.isWriting() || rollFailed) {
+      return false;
+    }
+    segmentId = null; // cancels the next recovery
+    isDown = true;
+    List<ManifestEvent> events = rollEvents();
+    events.addAll(losses);
+    manifest.persist(
+        events,
+        () -> {
+          nextSegment();
+          onPersisted.run();
+        },
+        () -> {
+          rollFailed = true;
+          onFailed.run();
+        });
+    return true;
+  }
+
+  /**
+   * Completes when the manifest's events so far survive a power loss, or cannot be synced. A shared
+   * store keeps the order of all changes by itself.
+   */
+  CompletableFuture<Done> synced() {
+    return writer == null || isShared
+        ? CompletableFuture.completedFuture(Done.getInstance())
+        : writer.sync().exceptionally(unhealthy -> Done.getInstance());
   }
 
   /**
@@ -508,7 +593,7 @@ final class PartitionLog {
                 .toList());
   }
 
-  private Segment closedNow(Segment open) {
+  Segment closedNow(Segment open) {
     return new Segment(
         open.number(), open.baseOffset(), tail, segmentState.bytes(), 0, segmentState.index());
   }
@@ -525,7 +610,7 @@ final class PartitionLog {
   /** The total size of their bodies; overestimated by roughly the size of any headers. */
   long publishedBytes() {
     long frameBytes = manifest.state().everSealedBytes() + segmentState.bytes();
-    return frameBytes - MessageFrame.HEADER_BYTES * publishedCount();
+    return Math.max(0, frameBytes - MessageFrame.HEADER_BYTES * publishedCount());
   }
 
   long storedCount() {
@@ -664,10 +749,17 @@ final class PartitionLog {
   String refusal(PartitionProtocol.Append append) {
     if (isUnavailable()) {
       return UNREADABLE;
+    } else if (isOpenSegmentMissing) {
+      return missingRefusal();
     }
     String full = isEphemeral ? null : reserve.refusal(key);
     boolean fits = full == null || reserve.hasRoomForProgress(key, append, append.sizeBytes());
     return fits ? sizeRefusal(append) : full;
+  }
+
+  /** The error for publishers while the open segment is missing. */
+  String missingRefusal() {
+    return "partition " + id + ": " + auditor.describe(manifest.state().openSegment());
   }
 
   /** Why the store can never accept this append, or null. A large append is a separate event. */
@@ -803,19 +895,26 @@ final class PartitionLog {
   /** Closes the current segment and opens the next one; appends wait in the meantime. */
   void roll() {
     isDown = true;
+    manifest.persist(rollEvents(), this::nextSegment, () -> rollFailed = true);
+  }
+
+  /** After a loss of unknown size, offsets skip ahead, so that no message ID is issued twice. */
+  private List<ManifestEvent> rollEvents() {
     List<ManifestEvent> events = new ArrayList<>(compressionChange());
     events.add(
         new ManifestEvent.SegmentSealed(
             tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
     long base = tail;
     long number = manifest.state().nextSegment();
-    if (isRestoring()) {
+    if (isRestoring() || isOpenSegmentMissing) {
       // An incomplete replica may have segments that its manifest does not list yet.
       number = Math.max(number, ownership.recoveredMillis());
       long now = Math.max(NodeClock.millis(), restoredMillis());
       base = FirstOffset.afterRestore(tail, now);
       events.add(new ManifestEvent.PartitionRestored(now, tail, base));
-      cleaner.warnOfRestoredHistory(now);
+    }
+    if (isRestoring()) {
+      cleaner.warnOfRestoredHistory(Math.max(NodeClock.millis(), restoredMillis()));
       Incident.RESTORE.report();
     }
     events.add(new ManifestEvent.SegmentOpened(number, base));
@@ -823,7 +922,7 @@ final class PartitionLog {
     if (keys.size() > 0 || manifest.state().keys().size() > 0) {
       events.add(new ManifestEvent.PublishKeysKept(keys));
     }
-    manifest.persist(events, this::nextSegment, () -> rollFailed = true);
+    return events;
   }
 
   /** The event that brings the manifest's compression setting up to date, if it is needed. */
@@ -843,6 +942,8 @@ final class PartitionLog {
   private void afterFailedRoll() {
     if (manifest.state().openSegment().number() != segmentNumber) {
       nextSegment();
+    } else if (segmentId == null) { // see declareLost
+      startSegment();
     } else if (needsOwnSegment()) {
       roll();
     } else {
@@ -886,7 +987,8 @@ final class PartitionLog {
         fromSequenceNr,
         segment.endOffset(),
         segment.eventMessagesMax(),
-        () -> current(segment));
+        () -> current(segment),
+        auditor);
   }
 
   /** A segment's latest entry in the manifest; null if it is deleted or replaced. Thread-safe. */
@@ -954,6 +1056,7 @@ final class PartitionLog {
   /** Deletes all data: segments, the given cursors, and finally the manifest that lists them. */
   void purge(TopicState topic, List<String> cursors, ActorRef<Done> replyTo) {
     cache.clear();
+    latest = ManifestState.EMPTY; // a read in progress must not report the segments as missing
     isDown = true;
     segmentId = null;
     stopSegmentActor();

@@ -187,6 +187,9 @@ final class SegmentPlanner {
     if (!isArchiving || !isLocal(segment) || segment.endOffset() <= log.manifest().droppedTo()) {
       return;
     }
+    if (!segment.isArchived() && !segment.archived().loss().events().isEmpty()) {
+      return; // an upload needs all its messages
+    }
     // A restored segment is uploaded again while it is local, because its owner may delete it.
     if (!segment.isArchived() || segment.archived().owner() != archive.owner()) {
       unarchived.add(segment);
@@ -489,7 +492,7 @@ final class SegmentPlanner {
   }
 
   private static boolean isLocal(Segment segment) {
-    return !segment.isEvicted() && segment.bytes() > 0;
+    return !segment.isEvicted() && segment.bytes() > 0 && !segment.archived().loss().isTotal();
   }
 
   static long bytes(List<Segment> segments) {

@@ -42,6 +42,7 @@ import io.herald.broker.channel.Channel;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
+import io.herald.broker.history.MissingSegment;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.history.Retention;
@@ -501,7 +502,25 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onSegmentRecovered(SegmentRecovered segment) {
+    if (!isReady && log.findsOpenSegmentMissing()) {
+      log.auditor.findKnownEnd(
+          offset -> {
+            log.hasReached(offset);
+            resume(segment);
+          });
+    } else {
+      resume(segment);
+    }
+  }
+
+  private void resume(SegmentRecovered segment) {
+    boolean wasMissing = log.isOpenSegmentMissing();
     log.segmentRecovered(segment);
+    if (log.isOpenSegmentMissing()) {
+      reject(log.missingRefusal());
+    } else if (wasMissing) {
+      channels.restartAll(); // with the real tail, or the offsets that were skipped
+    }
     recoverKeys();
     if (!isReady && !log.isRestoring()) {
       isReady = true;
@@ -887,13 +906,22 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done) {
-      log.persist(
-          List.copyOf(losses),
+      Runnable stored =
           () -> {
             log.tiering().objects().checker.report();
             getContext().getSelf().tell(new Resumed(() -> done.accept(StatusReply.ack())));
-          },
-          () -> done.accept(StatusReply.error("the manifest cannot be written")));
+          };
+      Runnable failed = () -> done.accept(StatusReply.error("the manifest cannot be written"));
+      if (!log.declareLost(losses, stored, failed)) {
+        done.accept(
+            StatusReply.error(
+                new BrokerException(Reason.NOT_AVAILABLE, "the open segment is busy; try again")));
+      }
+    }
+
+    @Override
+    public CompletionStage<List<MissingSegment>> findMissingSegments(Duration limit) {
+      return log.auditor.audit(history, limit);
     }
 
     @Override

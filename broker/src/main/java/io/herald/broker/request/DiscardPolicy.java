@@ -19,10 +19,21 @@ public enum DiscardPolicy {
    */
   public void check(long discarded) {
     if (this == REFUSE && discarded > 0) {
-      throw new BrokerException(
-          Reason.CONFIRMATION_REQUIRED,
-          describe(discarded) + "; nothing was changed. To proceed, add confirm=true");
+      throw unconfirmed(describe(discarded));
     }
+  }
+
+  /** Like {@link #check}, for an operation that may also discard messages that it cannot count. */
+  public void checkAtLeast(long discarded) {
+    if (this == REFUSE) {
+      throw unconfirmed(describe(discarded) + ", and an unknown number of later ones");
+    }
+  }
+
+  private static BrokerException unconfirmed(String warning) {
+    return new BrokerException(
+        Reason.CONFIRMATION_REQUIRED,
+        warning + "; nothing was changed. To proceed, add confirm=true");
   }
 
   /** The warning for an operation that would discard this many messages. */

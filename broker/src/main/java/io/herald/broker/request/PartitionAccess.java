@@ -5,6 +5,7 @@ import akka.pattern.StatusReply;
 import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.LogExtent;
+import io.herald.broker.history.MissingSegment;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
@@ -108,6 +109,12 @@ public interface PartitionAccess {
    */
   CompletionStage<ArchiveAudit> auditArchive(
       Duration limit, boolean readsAll, Cancellation cancellation);
+
+  /**
+   * Finds the segments that are neither archived nor complete in the store. It checks no further
+   * ones after the limit, and starts with those that a read has found incomplete.
+   */
+  CompletionStage<List<MissingSegment>> findMissingSegments(Duration limit);
 
   /** Stores that messages are lost. Channels skip them before they handle any later request. */
   void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done);

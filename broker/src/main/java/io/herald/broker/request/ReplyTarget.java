@@ -5,6 +5,10 @@ import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.journal.FileErrors;
+import java.io.IOException;
+import java.util.Optional;
 
 /** The recipient of one partition's reply, which must be sent exactly once. */
 public final class ReplyTarget {
@@ -56,9 +60,13 @@ public final class ReplyTarget {
   }
 
   private static String describe(Throwable failure) {
-    return NodeArchive.causeOf(failure)
-        .map(cause -> " cannot read from the archive: " + cause.getMessage())
-        .orElse(" failed");
+    Optional<ArchiveException> known = NodeArchive.causeOf(failure);
+    if (known.isPresent() && known.get().kind() != ArchiveException.Kind.LOCAL) {
+      return " cannot read from the archive: " + known.get().getMessage();
+    }
+    return BrokerException.unwrap(failure) instanceof IOException unreadable
+        ? " cannot read from the store: " + FileErrors.describe(unreadable)
+        : " failed";
   }
 
   /**

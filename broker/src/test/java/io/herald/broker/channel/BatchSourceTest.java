@@ -118,7 +118,7 @@ class BatchSourceTest {
       channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
-      var unreadable = new ReadReply.Stored(null, 1, 1, 1, () -> null);
+      var unreadable = new ReadReply.Stored(null, 1, 1, 1, () -> null, null);
       channel.tell(nextRead(partition).wrap().apply(unreadable));
       PartitionProtocol.Read retry = nextRead(partition);
       world.shared.directory().drain();

@@ -44,7 +44,7 @@ class HistoryReaderTest {
   private static final byte[] FRAMES = new byte[100 << 10];
   private static final NodeArchive NO_ARCHIVE = NodeArchive.none(new ArchiveStats());
   private static final ReadReply.Stored SEGMENT =
-      new ReadReply.Stored("segment", 1, EVENTS, 1, () -> null);
+      new ReadReply.Stored("segment", 1, EVENTS, 1, () -> null, null);
   private static final ActorSystem SYSTEM =
       ActorSystem.create("history", ConfigFactory.defaultReference());
 
@@ -136,7 +136,7 @@ class HistoryReaderTest {
             NO_ARCHIVE,
             Materializer.matFromSystem(SYSTEM),
             new ReadMemory(budget));
-    ReadReply.Stored searched = new ReadReply.Stored("slow", 1, EVENTS, 1, () -> null);
+    ReadReply.Stored searched = new ReadReply.Stored("slow", 1, EVENTS, 1, () -> null, null);
     List<CompletionStage<Boolean>> scans =
         IntStream.range(0, 10).mapToObj(n -> slow.scanForClient(searched, batch -> true)).toList();
     assertThat(result(rest(slow.read(SEGMENT, 0), new ArrayList<>()))).hasSize(EVENTS);
@@ -176,7 +176,7 @@ class HistoryReaderTest {
   private static ReadReply.Stored evicted() {
     ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true, 1);
     Segment segment = new Segment(1, 0, EVENTS, 1, 1, OffsetIndex.EMPTY, 0, copy);
-    return new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> segment);
+    return new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> segment, null);
   }
 
   @Test
@@ -188,7 +188,12 @@ class HistoryReaderTest {
         result(
             memory.reserve(
                 new ReadReply.Stored(
-                    "segment", 1, segment.endOffset(), segment.eventMessagesMax(), () -> segment)));
+                    "segment",
+                    1,
+                    segment.endOffset(),
+                    segment.eventMessagesMax(),
+                    () -> segment,
+                    null)));
     CompletionStage<ReadMemory.Permit> second = memory.reserve(SEGMENT);
     assertThat(second).isNotDone();
     first.close();
@@ -230,7 +235,7 @@ class HistoryReaderTest {
 
   @Test
   void readsThatFailOrAreCancelledReleaseTheirMemory() {
-    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS, 1, () -> null);
+    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS, 1, () -> null, null);
     for (int n = 0; n < 10; n++) {
       assertThatThrownBy(() -> result(reader.readOne(damaged, 0))).hasMessageContaining("unread");
       assertThatThrownBy(() -> result(reader.read(damaged, 0).pull()))

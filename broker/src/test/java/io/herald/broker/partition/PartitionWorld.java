@@ -598,5 +598,20 @@ public final class PartitionWorld implements AutoCloseable {
     public boolean hasSkippedEvents(String persistenceId) {
       return store.hasSkippedEvents(persistenceId);
     }
+
+    @Override
+    public boolean isMissing(String persistenceId) {
+      return store.isMissing(persistenceId);
+    }
+
+    @Override
+    public boolean mayHaveLostItsEnd(String persistenceId) {
+      return store.mayHaveLostItsEnd(persistenceId);
+    }
+
+    @Override
+    public void reopen(String persistenceId) {
+      store.reopen(persistenceId);
+    }
   }
 }

@@ -366,8 +366,8 @@ nsqd:
     tag: Topics
     role: admin
     cluster: true
-    summary: Skip the messages that are lost in the archive
-    description: All channels skip the messages whose only copy is a missing or corrupt object. It fails with 503 while the archive is unavailable.
+    summary: Skip the messages that are permanently lost
+    description: All channels skip the messages whose only copy is missing from the store, or is a missing or corrupt object in the archive. It fails with 503 while the store or the archive cannot be read.
     query:
       <<: *topic
       dry_run?: boolean=false Only report what would happen.
@@ -1193,12 +1193,13 @@ schemas:
       <<: &lostMessages
         messages: int64 Messages that cannot be read, finished or not.
         discarded: int64 The unfinished ones, summed over the channels.
-        remaining: int64 Further objects that appear to be lost. Repeat the request until this is 0.
+        remaining: int64 Further segments that appear to be lost. Repeat the request until this is 0.
       partitions: PartitionLostMessages[]
   PartitionLostMessages:
     extends: [OfPartition]
     fields:
-      objects: integer Missing or corrupt objects.
+      objects: integer Segments that have lost messages, on the disk or in the archive.
+      incomplete: boolean The open segment is missing, and may have had more messages than are counted.
       <<: *lostMessages
       offsets: string[] Ranges, as `FIRST..LAST`.
       channels: ChannelLoss[]
@@ -1410,6 +1411,7 @@ schemas:
       end_offset: int64
       channels: ChannelCounts[]
       archive: ArchiveCheck
+      missing?: Discrepancy Messages of segments that are neither archived nor in the store.
   ArchiveCheck:
     description: The partition's objects in the archive. All are listed, and as many as time allows are read.
     fields:

@@ -14,7 +14,7 @@ public final class ArchiveException extends IOException {
     MISSING,
     /** The object has the wrong size or content. */
     CORRUPT,
-    /** The local segment is damaged, incomplete or deleted, so it was not uploaded. */
+    /** The local segment is damaged, incomplete or deleted, so it was not uploaded or read. */
     LOCAL
   }
 

@@ -9,7 +9,7 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.protocol.message.MessageBatch;
 
 /** Derives the lost events and offsets of a segment from the intact events around them. */
-final class DamageFinder implements LogBundleReader.Remains {
+public final class DamageFinder implements LogBundleReader.Remains {
   private final Segment segment;
   private Loss loss = Loss.NONE;
   private long nextSequenceNr = 1;
@@ -17,7 +17,7 @@ final class DamageFinder implements LogBundleReader.Remains {
   private long intactMessages;
   private boolean isInGap;
 
-  DamageFinder(Segment segment) {
+  public DamageFinder(Segment segment) {
     this.segment = segment;
     this.nextOffset = segment.baseOffset();
   }
@@ -52,7 +52,7 @@ final class DamageFinder implements LogBundleReader.Remains {
   }
 
   /** Call this after the last record. */
-  Damage result() {
+  public Damage result() {
     endGap(Loss.END, segment.endOffset());
     return new Damage(loss, intactMessages);
   }

@@ -371,7 +371,7 @@ final class CommitLog {
 
     /** Creates the file and fsyncs its directory entry. */
     static CommitFile create(Storage storage, Path path) throws IOException {
-      return create(storage, path, storage.create(path));
+      return create(storage, path, storage.createNew(path));
     }
 
     /** Creates a memory-mapped file; null if the storage does not support that. */

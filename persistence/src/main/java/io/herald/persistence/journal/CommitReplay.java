@@ -65,7 +65,8 @@ final class CommitReplay {
 
   /** Renames the file, because a later replay could overwrite newer events. */
   private static void keep(Path path) throws IOException {
-    Path kept = Files.move(path, Path.of(path + "." + NodeClock.millis() + ".damaged"));
+    String name = path.getFileName() + "." + NodeClock.millis() + ".damaged";
+    Path kept = Files.move(path, path.resolveSibling(name));
     Incident.DISK_DAMAGE.report();
     LOG.warn(
         "Found damaged data: the commit log is unreadable before its end, so acknowledged writes"

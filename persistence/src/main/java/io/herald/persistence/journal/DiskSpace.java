@@ -1,5 +1,7 @@
 package io.herald.persistence.journal;
 
+import java.io.File;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 
@@ -98,14 +100,13 @@ public interface DiskSpace {
 
   /** The disk that holds a directory; unlimited if its file system does not report a size. */
   static DiskSpace of(Path directory) {
-    return directory.toFile().getTotalSpace() == 0 ? UNLIMITED : new DiskOf(directory);
+    return new DiskOf(directory);
   }
 
   /** The disk of an open store. Detects when the store's files have been moved or deleted. */
   static DiskSpace of(EmbeddedStore store) {
     DataDirectory data = store.dataDirectory();
     DiskSpace disk = of(data.path());
-    Optional<Object> opened = FileErrors.identity(data.journal());
     return new DiskSpace() {
       @Override
       public long freeBytes() {
@@ -135,25 +136,52 @@ public interface DiskSpace {
       /** Checked because writes to open files succeed even after the files have been deleted. */
       @Override
       public Optional<String> absence() {
-        return FileErrors.identity(data.journal()).equals(opened)
-            ? Optional.empty()
-            : Optional.of(
-                ("the data directory %s has been deleted, moved, replaced or unmounted;"
-                        + " restore it or restart the node")
-                    .formatted(data.path()));
+        try {
+          return store.hasItsJournal()
+              ? Optional.empty()
+              : Optional.of(
+                  ("the data directory %s has been deleted, moved, replaced or unmounted;"
+                          + " restore it or restart the node")
+                      .formatted(data.path()));
+        } catch (IOException unknown) {
+          return Optional.of("the data directory cannot be read: " + FileErrors.describe(unknown));
+        }
       }
     };
   }
 
-  record DiskOf(Path directory) implements DiskSpace {
+  /**
+   * {@link File} reports an error as 0 bytes, and a disk that seems full has its history deleted.
+   * The last answer is therefore kept while the total size reads 0, as no real one does. {@link
+   * java.nio.file.FileStore} would throw, but cannot be obtained in a chroot.
+   */
+  final class DiskOf implements DiskSpace {
+    private final File directory;
+    private volatile long freeBytes = Long.MAX_VALUE;
+    private volatile long totalBytes = Long.MAX_VALUE;
+
+    private DiskOf(Path directory) {
+      this.directory = directory.toFile();
+    }
+
     @Override
     public long freeBytes() {
-      return directory.toFile().getUsableSpace();
+      long free = directory.getUsableSpace();
+      if (free > 0) {
+        freeBytes = free;
+      } else if (directory.getTotalSpace() > 0) {
+        freeBytes = directory.getUsableSpace();
+      }
+      return freeBytes;
     }
 
     @Override
     public long totalBytes() {
-      return directory.toFile().getTotalSpace();
+      long total = directory.getTotalSpace();
+      if (total > 0) {
+        totalBytes = total;
+      }
+      return totalBytes;
     }
   }
 }

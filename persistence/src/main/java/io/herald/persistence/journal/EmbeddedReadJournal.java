@@ -24,7 +24,8 @@ import java.util.concurrent.CompletionStage;
  *
  * <p>A stream holds at most two chunks of {@code read-chunk-bytes} (or two events, if those are
  * larger), reads on the store's dispatcher, seeks directly to its first event, and sees everything
- * committed before it was materialized.
+ * committed before it was materialized. It skips corrupt records, but fails with {@link
+ * MissingEventsException} where a file is missing, because the file may be put back.
  */
 public final class EmbeddedReadJournal
     implements ReadJournalProvider, CurrentEventsByPersistenceIdQuery, CurrentPersistenceIdsQuery {
@@ -77,7 +78,7 @@ public final class EmbeddedReadJournal
                 .thenApply(
                     log -> {
                       long to = Math.min(toSequenceNr, log.view().highestSequenceNr());
-                      return new LogReader(log, progress.next(), to);
+                      return new LogReader(log, progress.next(), to).failingAtMissingFiles();
                     });
     return ready.thenCompose(reader -> store.async(() -> Optional.of(chunk(reader))));
   }

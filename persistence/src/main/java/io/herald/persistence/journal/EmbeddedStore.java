@@ -14,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -51,6 +52,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       };
 
   private final DataDirectory data;
+  private final Optional<Object> journalKey;
   private final Durability durability;
   private final Executor executor;
   private final StoreMonitor monitor;
@@ -72,8 +74,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       CleanMark before,
       StoreMonitor monitor,
       Optional<Replication> replication,
-      Executor executor) {
+      Executor executor)
+      throws IOException {
     this.data = data;
+    this.journalKey = journalKey();
     this.durability = settings.durability();
     this.replication = replication;
     this.executor = executor;
@@ -125,6 +129,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       if (FileStatus.exists(data.commit()) && !FileStatus.exists(data.cleanMark())) {
         Incident.CRASH.report();
       }
+      if (replication.isEmpty()) {
+        checkHasJournal(data);
+      }
       for (Path directory :
           List.of(data.journal(), data.commit(), data.snapshots(), data.trash())) {
         PrivateDirectory.create(directory);
@@ -148,6 +155,26 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       throw new UncheckedIOException(
           "cannot open the store in " + data.path() + ": " + FileErrors.describe(e), e);
     }
+  }
+
+  /** Starting with an empty journal would discard the commit log, and list no topics. */
+  private static void checkHasJournal(DataDirectory data) throws IOException {
+    boolean wasUsed =
+        FileStatus.exists(data.cleanMark()) || !FileStatus.listIfExists(data.commit()).isEmpty();
+    if (wasUsed && !FileStatus.exists(data.journal())) {
+      throw new IOException(
+          data.journal()
+              + " is missing. Put it back, or create it to start without its topics and messages");
+    }
+  }
+
+  /** Whether the journal directory is still the one that the store has opened. */
+  boolean hasItsJournal() throws IOException {
+    return journalKey().equals(journalKey);
+  }
+
+  private Optional<Object> journalKey() throws IOException {
+    return FileStatus.of(data.journal()).map(BasicFileAttributes::fileKey);
   }
 
   /** Whether the last write succeeded and the disk is responding. */
@@ -271,6 +298,64 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   boolean isAccepted(String persistenceId) {
     return damaged.isAccepted(persistenceId);
+  }
+
+  /** See {@link EventWriter#isMissing}. */
+  boolean isMissing(String persistenceId) {
+    return openLog(persistenceId).filter(EventLog::isMissing).isPresent();
+  }
+
+  /** See {@link EventWriter#mayHaveLostItsEnd}. */
+  boolean mayHaveLostItsEnd(String persistenceId) {
+    boolean mayBeUnsynced =
+        durability == Durability.PROCESS
+            && replication.isEmpty()
+            && !context.before().clean().contains(persistenceId);
+    return highestSequenceNr(slots.get(persistenceId)) > 0
+        && (mayBeUnsynced
+            || repairReports().stream()
+                .anyMatch(
+                    each -> each.isCorruption() && each.persistenceId().equals(persistenceId)));
+  }
+
+  /** See {@link EventWriter#reopen}. */
+  void reopen(String persistenceId) {
+    LogSlot slot = slots.get(persistenceId);
+    if (slot != null && slot.isOpen()) {
+      inBackground(
+          () -> {
+            if (slot.opening().join().hasNewFiles()) {
+              retire(persistenceId, slot);
+            }
+          });
+    }
+  }
+
+  /**
+   * Gives a log that has just been written a {@link LogMarker}, in the background. A replica needs
+   * none, because its Raft state lists its logs.
+   */
+  void mark(String persistenceId) {
+    if (replication.isEmpty()) {
+      openLog(persistenceId).ifPresent(written -> inBackground(written::mark));
+    }
+  }
+
+  private void inBackground(EventLog.FileTask optional) {
+    executor.execute(
+        () -> {
+          try {
+            optional.run();
+          } catch (IOException e) {
+            log.debug("An optional task of the store has failed", e);
+          }
+        });
+  }
+
+  private Optional<EventLog> openLog(String persistenceId) {
+    return Optional.ofNullable(slots.get(persistenceId))
+        .filter(LogSlot::isOpen)
+        .map(slot -> slot.opening().join());
   }
 
   /** A blocking operation. */
@@ -484,6 +569,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               context.handles().forgetAll(data.journal().resolve(name));
             }
           }
+          var unused = context.before().take(persistenceId); // left by a failed recovery
           return Done.getInstance();
         });
   }

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Durability;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import io.herald.protocol.file.FileStatus;
@@ -7,6 +8,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -50,6 +52,8 @@ final class EventLog {
   private volatile boolean directoryDurable;
   private volatile long journalVersion; // one that has this directory
   private volatile boolean closed; // purged, or never written to
+  private volatile boolean isMissing; // when it was recovered
+  private volatile Size listed; // see hasNewFiles
   private volatile boolean isReplaced; // by a copy from another node
 
   /**
@@ -138,7 +142,9 @@ final class EventLog {
 
   private long write(LogRecord.Batch batch) throws IOException {
     LogFile file = active;
-    try (FileHandles.Lease lease = openToAppend(file)) {
+    FileHandles.Lease opened =
+        file.isCreated() ? context.handles().open(file.path()) : create(file);
+    try (FileHandles.Lease lease = opened) {
       WriteBuffer buffer = lease.file().writeAt(file.isCreated() ? file.end() : 0);
       if (!file.isCreated()) {
         file.encodeHeader(buffer.room(LogFile.HEADER_BYTES));
@@ -157,12 +163,24 @@ final class EventLog {
     }
   }
 
-  private FileHandles.Lease openToAppend(LogFile file) throws IOException {
-    if (file.isCreated()) {
-      return context.handles().open(file.path());
-    }
+  /**
+   * Creates the next file. If the directory has files that the recovery did not find, because they
+   * were put back since, the write fails and the log is recovered again.
+   */
+  private FileHandles.Lease create(LogFile file) throws IOException {
+    active = null;
     createDirectory();
-    return context.handles().create(file.path());
+    try {
+      if (files.isEmpty() && !LogFile.firstSequenceNrs(directory).isEmpty()) {
+        throw new FileAlreadyExistsException(directory.toString());
+      }
+      FileHandles.Lease created = context.handles().create(file.path());
+      active = file;
+      return created;
+    } catch (FileAlreadyExistsException e) {
+      closed = true;
+      throw new IOException("files have appeared in " + directory + "; reading them first", e);
+    }
   }
 
   private void createDirectory() throws IOException {
@@ -404,11 +422,11 @@ final class EventLog {
    * Renames a durable {@link CompressedFile} over its sealed and durable original. Readers that
    * have the original open finish with it, and backups keep their hard links to it.
    *
-   * @return false if the original has been deleted
+   * @return false if the original has been deleted, or this log has been closed
    */
   boolean replace(LogFile file, Path compressed) throws IOException {
     synchronized (deletion) {
-      if (purged || file.isDiscarded()) {
+      if (closed || file.isDiscarded()) {
         return false;
       }
       Files.move(compressed, file.path(), StandardCopyOption.ATOMIC_MOVE);
@@ -702,6 +720,39 @@ final class EventLog {
     context.damaged().check(persistenceId);
   }
 
+  /** Whether this log has had events, and all its files are gone although it was not purged. */
+  boolean isMissing() {
+    return isMissing && view.highestSequenceNr() == 0;
+  }
+
+  void markMissing() {
+    isMissing = true;
+  }
+
+  /**
+   * Whether the directory has files that this log lacks, and has kept its size for a second. A
+   * recovery would truncate a file that is still being copied.
+   */
+  boolean hasNewFiles() throws IOException {
+    List<Long> found = LogFile.firstSequenceNrs(directory);
+    if (view.files().stream().map(LogFile::firstSequenceNr).toList().containsAll(found)) {
+      return false;
+    }
+    long bytes = 0;
+    for (long first : found) {
+      bytes += Files.size(directory.resolve(LogFile.name(first)));
+    }
+    Size before = listed;
+    long now = NodeClock.monotonicMillis();
+    if (before == null || before.bytes() != bytes) {
+      listed = new Size(bytes, now);
+      return false;
+    }
+    return now - before.sinceMillis() >= 1000;
+  }
+
+  private record Size(long bytes, long sinceMillis) {}
+
   /** Closes a log that has no writes. It is recovered from its files on next use. */
   synchronized void close() {
     closed = true;
@@ -729,6 +780,19 @@ final class EventLog {
   long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
     synchronized (deletion) {
       return purged ? 0 : task.run();
+    }
+  }
+
+  /** Fsyncs the first events, and then records that this log must exist; see {@link LogMarker}. */
+  void mark() throws IOException {
+    synchronized (deletion) {
+      List<LogFile> written = view.files();
+      if (!purged && !written.isEmpty()) {
+        if (!written.get(0).isNameDurable()) {
+          notingDamage(() -> force(written.get(0)));
+        }
+        LogMarker.create(context, persistenceId);
+      }
     }
   }
 

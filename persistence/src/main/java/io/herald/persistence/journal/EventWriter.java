@@ -42,6 +42,24 @@ public interface EventWriter {
   /** Whether a read of this log has found damage on this node, and may have skipped events. */
   boolean hasSkippedEvents(String persistenceId);
 
+  /**
+   * Whether the log that was last recovered has had events, and all its files are gone. Otherwise,
+   * a log without events was never written.
+   */
+  boolean isMissing(String persistenceId);
+
+  /**
+   * Whether corruption or a power loss can explain why a log that has just been read ends early. If
+   * not, its last file is missing.
+   */
+  boolean mayHaveLostItsEnd(String persistenceId);
+
+  /**
+   * Checks in the background whether missing files of a log have been put back. If so, later reads
+   * use them. Call it repeatedly.
+   */
+  void reopen(String persistenceId);
+
   /** Completes when all acknowledged writes survive a power loss, whatever the durability. */
   default CompletableFuture<Done> sync() {
     return CompletableFuture.completedFuture(Done.getInstance());
@@ -56,8 +74,12 @@ public interface EventWriter {
       @Override
       public CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event) {
         List<LogRecord> records = List.of(record(sequenceNr, event));
-        return store.write(
-            new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
+        CompletableFuture<Done> written =
+            store.write(new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
+        if (sequenceNr == 1) {
+          var unused = written.thenRun(() -> store.mark(persistenceId));
+        }
+        return written;
       }
 
       @Override
@@ -80,6 +102,21 @@ public interface EventWriter {
       public boolean hasSkippedEvents(String persistenceId) {
         return store.repairReports().stream()
             .anyMatch(each -> persistenceId.equals(each.persistenceId()));
+      }
+
+      @Override
+      public boolean isMissing(String persistenceId) {
+        return store.isMissing(persistenceId);
+      }
+
+      @Override
+      public boolean mayHaveLostItsEnd(String persistenceId) {
+        return store.mayHaveLostItsEnd(persistenceId);
+      }
+
+      @Override
+      public void reopen(String persistenceId) {
+        store.reopen(persistenceId);
       }
 
       @Override

@@ -6,8 +6,6 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.util.Optional;
 
 /** Explains file errors to operators. */
 public final class FileErrors {
@@ -39,19 +37,6 @@ public final class FileErrors {
       return name.equals("?") ? Files.getOwner(Path.of("/proc/self")).getName() : name;
     } catch (IOException notLinux) {
       return name;
-    }
-  }
-
-  /**
-   * The file system identity of a directory, which changes if the directory is replaced; empty if
-   * unknown.
-   */
-  static Optional<Object> identity(Path directory) {
-    try {
-      return Optional.ofNullable(
-          Files.readAttributes(directory, BasicFileAttributes.class).fileKey());
-    } catch (IOException gone) {
-      return Optional.empty();
     }
   }
 }

@@ -28,7 +28,9 @@ final class FileHandles implements AutoCloseable {
     return lease(path, false);
   }
 
-  /** Creates a file. A handle left over from an earlier file with the same name is not reused. */
+  /**
+   * Creates a file that must not exist. The handle of a deleted file with its name is not reused.
+   */
   Lease create(Path path) throws IOException {
     forget(path);
     return lease(path, true);
@@ -150,7 +152,7 @@ final class FileHandles implements AutoCloseable {
 
     synchronized Storage.File file(Storage storage, boolean create) throws IOException {
       if (file == null) {
-        file = create ? storage.create(path) : CompressedFile.original(storage.open(path));
+        file = create ? storage.createNew(path) : CompressedFile.original(storage.open(path));
       }
       return file;
     }

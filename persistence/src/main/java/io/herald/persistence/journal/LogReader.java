@@ -7,7 +7,7 @@ import java.nio.file.NoSuchFileException;
 /**
  * Reads the committed events of a log in order, one chunk per call. Between calls, a reader holds
  * only its position. Blocking, so it must run on the store's dispatcher. Reports damage and skips
- * it.
+ * it, unless it is {@link #failingAtMissingFiles}.
  */
 final class LogReader {
   private final EventLog log;
@@ -17,6 +17,8 @@ final class LogReader {
   private long position;
   private long lastSequenceNr; // of the last record before the position
   private long nextSequenceNr; // the lowest requested number
+  private long missingTo; // the last event before the current file, if no file has it
+  private boolean failsAtMissingFiles;
   private boolean done;
 
   LogReader(EventLog log, long fromSequenceNr, long toSequenceNr) {
@@ -24,6 +26,12 @@ final class LogReader {
     this.context = log.context();
     this.nextSequenceNr = Math.max(1, fromSequenceNr);
     this.toSequenceNr = toSequenceNr;
+  }
+
+  /** Makes reads throw {@link MissingEventsException} at events that no file has. */
+  LogReader failingAtMissingFiles() {
+    failsAtMissingFiles = true;
+    return this;
   }
 
   String persistenceId() {
@@ -67,7 +75,9 @@ final class LogReader {
       if (file == null) {
         locate(view);
       }
-      return read(view, sink);
+      if (!failsAtMissingFiles || nextSequenceNr > missingTo) {
+        return read(view, sink);
+      }
     } catch (NoSuchFileException e) {
       // Deleted while it was being read: continue with the remaining files.
       if (log.isClosed()) {
@@ -76,7 +86,9 @@ final class LogReader {
       }
       if (log.view().equals(view)) {
         log.noteDamage(e);
-        throw e;
+        log.checkIsComplete();
+        LogFile next = view.after(file);
+        throw missing(next == null ? view.highestSequenceNr() : next.firstSequenceNr() - 1);
       }
       file = null;
       return true;
@@ -84,10 +96,16 @@ final class LogReader {
       log.noteDamage(e);
       throw e;
     }
+    throw missing(missingTo);
+  }
+
+  private MissingEventsException missing(long to) {
+    return new MissingEventsException(log.persistenceId(), nextSequenceNr, to);
   }
 
   private void locate(EventLog.View view) throws IOException {
     file = view.files().get(view.fileOf(nextSequenceNr));
+    missingTo = file.firstSequenceNr() - 1;
     LogFile.SparseIndex.Entry entry =
         nextSequenceNr <= file.firstSequenceNr() ? null : indexed(nextSequenceNr);
     position = entry == null ? LogFile.HEADER_BYTES : entry.position();
@@ -177,17 +195,18 @@ final class LogReader {
     if (next == null) {
       return false;
     }
-    long missingTo = next.firstSequenceNr() - 1;
-    if (lastSequenceNr < missingTo) {
-      // The file was truncated exactly at a record boundary, which only its length reveals.
+    long before = next.firstSequenceNr() - 1;
+    if (lastSequenceNr < before) {
+      // A file in between is missing, or this one was truncated exactly at a record boundary.
       long from = lastSequenceNr + 1;
       var kind = RepairReport.Kind.MISSING_BYTES;
-      report(
-          new RepairReport(kind, log.persistenceId(), file.path(), position, 0, from, missingTo));
+      report(new RepairReport(kind, log.persistenceId(), file.path(), position, 0, from, before));
+      nextSequenceNr = Math.max(nextSequenceNr, from);
+      missingTo = before;
     }
     file = next;
     position = LogFile.HEADER_BYTES;
-    lastSequenceNr = Math.max(lastSequenceNr, missingTo);
+    lastSequenceNr = Math.max(lastSequenceNr, before);
     return true;
   }
 

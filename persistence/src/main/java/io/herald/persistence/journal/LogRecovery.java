@@ -5,6 +5,7 @@ import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,14 +31,18 @@ record LogRecovery(
       }
       return log;
     } catch (IOException e) {
+      if (expected > 0) {
+        context.before().expect(persistenceId, expected); // for the next attempt
+      }
       context.damaged().add(persistenceId, expected, FileErrors.describe(e));
       throw e;
     }
   }
 
   private EventLog open(long expected) throws IOException {
-    List<LogFile> files = FileStatus.isDirectory(directory) ? files() : List.of();
-    long deletedTo = FileStatus.isDirectory(directory) ? deletedTo(files) : 0;
+    boolean hasDirectory = hasDirectory();
+    List<LogFile> files = hasDirectory ? files() : List.of();
+    long deletedTo = hasDirectory ? deletedTo(files) : 0;
     dropDeleted(files, deletedTo);
     long highest = deletedTo;
     long end = LogFile.HEADER_BYTES;
@@ -54,10 +59,26 @@ record LogRecovery(
     }
     var view = new EventLog.View(List.copyOf(files), end, highest, deletedTo);
     var log = new EventLog(context, persistenceId, directory, view);
+    if (highest == 0 && expected > 0) {
+      LogMarker.create(context, persistenceId); // a crash would forget what was expected
+    }
+    if (highest == 0 && LogMarker.exists(context, persistenceId)) {
+      log.markMissing();
+    }
     if (!wasClosedCleanly) {
       makeDurable(log, files);
     }
     return log;
+  }
+
+  /** While the whole journal is moved away or unmounted, nothing is known about a log. */
+  private boolean hasDirectory() throws IOException {
+    if (FileStatus.exists(directory)) {
+      return true;
+    } else if (!FileStatus.exists(directory.getParent())) {
+      throw new NoSuchFileException(directory.getParent().toString());
+    }
+    return false;
   }
 
   private long deletedTo(List<LogFile> files) throws IOException {

@@ -1,14 +1,21 @@
 package io.herald.persistence.journal;
 
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.ReadOnlyFileSystemException;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Set;
 import java.util.zip.CRC32C;
 
@@ -20,11 +27,26 @@ interface Storage {
   /** Opens an existing file for reading and writing. */
   File open(Path path) throws IOException;
 
-  /** Creates a file, or truncates an existing one, for reading and writing. */
+  /**
+   * Creates a file, or truncates an existing one, for reading and writing. Only for content that
+   * can be written again, such as an index or a temporary file.
+   */
   File create(Path path) throws IOException;
 
   /**
-   * Like {@link #create}, but memory-maps the start of the file. Once a region has been written,
+   * Creates a file for events.
+   *
+   * @throws FileAlreadyExistsException if it exists, in which case it is unchanged
+   */
+  default File createNew(Path path) throws IOException {
+    if (FileStatus.exists(path)) {
+      throw new FileAlreadyExistsException(path.toString());
+    }
+    return create(path);
+  }
+
+  /**
+   * Like {@link #createNew}, but memory-maps the start of the file. Once a region has been written,
    * later writes to it go through memory without a system call. Like other writes, they survive a
    * process crash.
    *
@@ -206,21 +228,17 @@ interface Storage {
 
     @Override
     public File open(Path path) throws IOException {
-      return channel(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
+      return channel(path, READ, WRITE);
     }
 
     @Override
     public File create(Path path) throws IOException {
-      return created(path);
+      return channel(path, CREATE, TRUNCATE_EXISTING, READ, WRITE);
     }
 
-    private static ChannelFile created(Path path) throws IOException {
-      return channel(
-          path,
-          StandardOpenOption.CREATE,
-          StandardOpenOption.TRUNCATE_EXISTING,
-          StandardOpenOption.READ,
-          StandardOpenOption.WRITE);
+    @Override
+    public File createNew(Path path) throws IOException {
+      return channel(path, CREATE_NEW, READ, WRITE);
     }
 
     @Override
@@ -228,7 +246,7 @@ interface Storage {
       if (!MAPPED_FILE_SYSTEMS.contains(Files.getFileStore(path.getParent()).type())) {
         return null;
       }
-      ChannelFile file = created(path);
+      ChannelFile file = channel(path, CREATE_NEW, READ, WRITE);
       try {
         return new MappedFile(
             file, file.channel().map(FileChannel.MapMode.READ_WRITE, 0, mappedBytes));
@@ -245,7 +263,7 @@ interface Storage {
 
     /** Opens an existing file for reading only. */
     static File openToRead(Path path) throws IOException {
-      return channel(path, StandardOpenOption.READ);
+      return channel(path, READ);
     }
 
     private static ChannelFile channel(Path path, OpenOption... options) throws IOException {

@@ -185,6 +185,11 @@ final class StoreMonitor implements AutoCloseable {
     }
 
     @Override
+    public File createNew(Path path) throws IOException {
+      return new WatchedFile(watched("creating", path, () -> storage.createNew(path)), path, true);
+    }
+
+    @Override
     public File createMapped(Path path, long mappedBytes) throws IOException {
       File file = watched("creating", path, () -> storage.createMapped(path, mappedBytes));
       return file == null ? null : new WatchedFile(file, path, false);

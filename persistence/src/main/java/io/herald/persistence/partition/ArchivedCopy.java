@@ -12,7 +12,8 @@ import io.herald.persistence.cursor.OffsetRanges;
  * @param isEvicted whether the local copy has been deleted. It is recorded afterwards, so the local
  *     copy of any archived segment may be missing
  * @param archiveId the ID of the archive that the object was uploaded to; 0 if unknown
- * @param loss the part of the object that an operator has declared lost
+ * @param loss the part that an operator has declared lost, of the object or, if the segment is not
+ *     archived, of the local copy
  */
 public record ArchivedCopy(
     long owner, long attempt, long bytes, boolean isEvicted, int archiveId, Loss loss) {
@@ -37,7 +38,17 @@ public record ArchivedCopy(
 
     /** The loss of a whole sealed segment. */
     public static Loss of(Segment segment) {
-      return new Loss(ALL_EVENTS, OffsetRanges.of(segment.baseOffset(), segment.endOffset()));
+      boolean isEmpty = segment.baseOffset() == segment.endOffset();
+      return new Loss(
+          ALL_EVENTS,
+          isEmpty
+              ? OffsetRanges.EMPTY
+              : OffsetRanges.of(segment.baseOffset(), segment.endOffset()));
+    }
+
+    /** Whether the last event is lost. */
+    public boolean includesEnd() {
+      return events.contains(END - 1);
     }
 
     public boolean isTotal() {

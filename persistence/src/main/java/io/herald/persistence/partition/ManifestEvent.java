@@ -40,7 +40,7 @@ public sealed interface ManifestEvent {
   /**
    * The segments from {@code baseOffset} to {@code endOffset} were compacted into segment {@code
    * segment}, which replaces them and contains only the messages that channels still need; 0 if
-   * none are needed.
+   * none are needed, which is how every deletion begins.
    *
    * @param count number of messages in that segment
    */
@@ -75,8 +75,8 @@ public sealed interface ManifestEvent {
   record SegmentUnarchived(long segment, long baseOffset, long attempt) implements ManifestEvent {}
 
   /**
-   * An operator has declared a part or all of a segment's object lost, so readers and channels skip
-   * it. Has no effect if the segment has another object by now.
+   * An operator has declared a part or all of a segment lost, so readers and channels skip it. Has
+   * no effect if the segment has another object by now.
    */
   record MessagesLost(long segment, long baseOffset, long attempt, ArchivedCopy.Loss loss)
       implements ManifestEvent {}

@@ -160,7 +160,7 @@ class StoreCheckTest {
         .hasToString(
             "MISSING_FILE "
                 + log.resolve(LogFile.name(1))
-                + ": the events of topic|t from 1 to 2 are lost");
+                + ": the events of topic|t from 1 to 2 are missing");
     for (List<RepairReport> expected : List.of(List.copyOf(found), List.<RepairReport>of())) {
       try (var store = RawStore.withoutForce(RawStore.settings(directory, Durability.PROCESS))) {
         assertThat(store.useAll()).isEqualTo(expected);

@@ -1,0 +1,178 @@
+package io.herald.broker.partition;
+
+import akka.actor.typed.ActorRef;
+import io.herald.broker.history.HistoryReader;
+import io.herald.broker.history.MissingSegment;
+import io.herald.broker.history.ReadReply;
+import io.herald.broker.keeper.EventKeeper;
+import io.herald.cluster.runtime.Incident;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.SegmentArchive.Damage;
+import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.partition.ArchivedCopy.Loss;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.Segment;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.retry.LogLimit;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds and reports the segments that the manifest lists but the store lacks. Their messages wait
+ * until the files are put back, or until {@code herald topic skip-lost} skips them. {@link
+ * ObjectAuditor} does the same for archived segments. Part of the actor {@link TopicPartition}.
+ */
+final class SegmentAuditor implements ReadReply.SegmentFiles {
+  private static final Logger LOG = LoggerFactory.getLogger(SegmentAuditor.class);
+
+  private final PartitionLog log;
+  private final Set<Long> suspects = ConcurrentHashMap.newKeySet(0); // numbers of segments
+  private LogLimit lines; // guarded by this; null until the first report
+
+  SegmentAuditor(PartitionLog log) {
+    this.log = log;
+  }
+
+  @Override
+  public boolean mayHaveLostItsEnd(Segment segment) {
+    String id = log.id.segmentPersistenceId(segment.number());
+    return log.shared.eventWriter().filter(store -> store.mayHaveLostItsEnd(id)).isPresent();
+  }
+
+  @Override
+  public ArchiveException missing(Segment segment) {
+    String id = log.id.segmentPersistenceId(segment.number());
+    log.shared.eventWriter().ifPresent(store -> store.reopen(id));
+    suspects.add(segment.number());
+    String problem = describe(segment);
+    if (log.ownership.isValid()) { // otherwise the next leader may have deleted the segment
+      report(problem);
+    }
+    return new ArchiveException(ArchiveException.Kind.LOCAL, problem);
+  }
+
+  /** Says which messages are missing, and what the operator can do. */
+  String describe(Segment segment) {
+    return ("messages from offset %d on are missing from the store, in %s. Move its files back, or"
+            + " give up on them with: herald topic skip-lost %s")
+        .formatted(
+            segment.baseOffset(), log.id.segmentPersistenceId(segment.number()), log.id.topic());
+  }
+
+  private synchronized void report(String problem) {
+    Incident.DISK_DAMAGE.report();
+    lines = lines == null ? new LogLimit(Duration.ofMinutes(1)) : lines;
+    if (lines.allows(NodeClock.monotonicNanos())) {
+      LOG.error("partition {}: {}. Channels that need these messages wait", log.id, problem);
+    }
+  }
+
+  /**
+   * Checks the segments that a read has found incomplete, and then the others for as long as the
+   * limit allows. Fails if the store cannot be read, because an error is not absence.
+   */
+  CompletionStage<List<MissingSegment>> audit(HistoryReader history, Duration limit) {
+    long openNumber = log.manifest().nextSegment() - 1;
+    List<Segment> segments =
+        log.extent().segments().stream()
+            .filter(each -> !each.isArchived() && each.readableCount() > 0)
+            .filter(each -> each.number() != openNumber || log.canSkipOpenSegment())
+            .sorted(Comparator.comparing(each -> !suspects.contains(each.number())))
+            .toList();
+    suspects.retainAll(Set.copyOf(segments.stream().map(Segment::number).toList()));
+    var audit = new Audit(history, segments.iterator(), limit);
+    if (log.isOpenSegmentMissing()) {
+      Segment open = log.closedNow(log.manifest().openSegment());
+      audit.found.add(new MissingSegment(open, new Damage(Loss.of(open), 0), true));
+    }
+    audit.checkNext();
+    return audit.result;
+  }
+
+  private final class Audit {
+    private final CompletableFuture<List<MissingSegment>> result = new CompletableFuture<>();
+    private final List<MissingSegment> found = new ArrayList<>();
+    private final HistoryReader history;
+    private final Iterator<Segment> segments;
+    private final long untilMillis;
+
+    Audit(HistoryReader history, Iterator<Segment> segments, Duration limit) {
+      this.history = history;
+      this.segments = segments;
+      this.untilMillis = NodeClock.monotonicMillis() + limit.toMillis();
+    }
+
+    void checkNext() {
+      if (!segments.hasNext() || NodeClock.monotonicMillis() > untilMillis) {
+        result.complete(List.copyOf(found));
+        return;
+      }
+      Segment segment = segments.next();
+      log.when(
+          history.findDamage(log::locate, segment, suspects.contains(segment.number())),
+          (damage, failure) -> {
+            if (failure == null) {
+              checked(segment, damage);
+              checkNext();
+            } else {
+              result.completeExceptionally(failure);
+            }
+          });
+    }
+
+    private void checked(Segment segment, Damage damage) {
+      Segment current = log.current(segment); // it may have been evicted or deleted meanwhile
+      if (current == null
+          || current.isArchived()
+          || damage.loss().offsets().without(current.archived().loss().offsets()).isEmpty()) {
+        suspects.remove(segment.number());
+      } else {
+        found.add(new MissingSegment(segment, damage, false));
+      }
+    }
+  }
+
+  /**
+   * Finds the offset that a missing open segment must have reached, according to the manifest and
+   * the cursors. A log that seemed shorter would rewind the channels.
+   */
+  void findKnownEnd(LongConsumer then) {
+    ManifestState manifest = log.manifest();
+    CompletableFuture<Long> end =
+        CompletableFuture.completedFuture(Math.max(manifest.heldFrom(), manifest.droppedTo()));
+    for (Map.Entry<ChannelName, Long> channel : manifest.channels().entrySet()) {
+      end = end.thenCombine(readPosition(channel.getKey(), channel.getValue()), Math::max);
+    }
+    log.when(end, (offset, never) -> then.accept(offset));
+  }
+
+  private CompletableFuture<Long> readPosition(ChannelName channel, long startOffset) {
+    CompletableFuture<Long> position = new CompletableFuture<>();
+    ActorRef<?> keeper =
+        log.context.spawnAnonymous(
+            EventKeeper.durable(
+                log.id.cursorPersistenceId(channel, startOffset),
+                log.shared.plugins(),
+                CursorState.startingAt(startOffset),
+                CursorState::apply,
+                reply -> {
+                  if (reply instanceof EventKeeper.Recovered<CursorState> recovered) {
+                    position.complete(recovered.state().readTo());
+                  }
+                }));
+    log.when(position, (offset, never) -> log.context.stop(keeper));
+    return position;
+  }
+}

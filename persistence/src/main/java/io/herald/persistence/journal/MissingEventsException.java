@@ -1,0 +1,28 @@
+package io.herald.persistence.journal;
+
+import java.io.IOException;
+
+/** Thrown by the read journal for events that were stored, but that no file of their log has. */
+public final class MissingEventsException extends IOException {
+  private static final long serialVersionUID = 1L;
+
+  private final long fromSequenceNr;
+  private final long toSequenceNr;
+
+  MissingEventsException(String persistenceId, long fromSequenceNr, long toSequenceNr) {
+    super(
+        "no file has events %d to %d of %s".formatted(fromSequenceNr, toSequenceNr, persistenceId));
+    this.fromSequenceNr = fromSequenceNr;
+    this.toSequenceNr = toSequenceNr;
+  }
+
+  /** The first missing event that the reader asked for. */
+  public long fromSequenceNr() {
+    return fromSequenceNr;
+  }
+
+  /** The last missing event. A read can continue after it. */
+  public long toSequenceNr() {
+    return toSequenceNr;
+  }
+}
