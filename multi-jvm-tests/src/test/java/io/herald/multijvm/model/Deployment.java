@@ -6,11 +6,13 @@ import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -101,6 +103,11 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
 
   /** Runs one of the steps that only a simulation supports. */
   void inject(Step step) throws Exception {
+    throw new IllegalArgumentException(step.verb());
+  }
+
+  /** Moves files of a segment away while the node is stopped; closing the result puts them back. */
+  Optional<Closeable> hideSegment(Step step) throws IOException {
     throw new IllegalArgumentException(step.verb());
   }
 

@@ -9,7 +9,9 @@ import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.FaultyBucket.SegmentObject;
 import io.herald.multijvm.model.ProcessDeployment.NodeProcess;
 import io.herald.persistence.journal.Restore;
+import io.herald.testkit.Await;
 import java.io.ByteArrayInputStream;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
@@ -17,6 +19,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
@@ -45,6 +48,7 @@ final class Faults {
           "power-cut",
           "stall-disk",
           "fail-disk",
+          "hide-segment",
           "isolate",
           "bad-links",
           "transfer");
@@ -54,6 +58,9 @@ final class Faults {
    * fault.
    */
   private static final int UNREAD_UPLOADS_MAX = 5;
+
+  /** A node checks for returned files up to 5 s apart, and wants to see them twice. */
+  private static final Duration REOPENED_WITHIN = Duration.ofSeconds(20);
 
   private record Backup(Call call, byte[] file, Map<String, byte[]> objects) {}
 
@@ -104,6 +111,7 @@ final class Faults {
         run.history.wasDiskSmall = true;
         deployment.shrinkDisks(step.number("free", 24));
       }
+      case "hide-segment" -> hideSegment(step);
       case "archive" -> failArchive(step.text("faults"));
       case "damage-object" -> damage(step);
       case "replace-archive" -> replaceArchive();
@@ -125,6 +133,24 @@ final class Faults {
     deployment.startAll();
     outages.forEach(each -> run.end(each, Outcome.OK));
     outages.clear();
+  }
+
+  /** Restarts the node without a segment, lets a consumer run into the gap, and puts it back. */
+  private void hideSegment(Step step) throws Exception {
+    deployment.heal();
+    stop(deployment.nodes, false);
+    Optional<Closeable> hidden = deployment.hideSegment(step);
+    startNodes();
+    long now = run.history.now();
+    if (run.channel(step).exists.is(true, now, now)) {
+      var unused =
+          Consumer.open(run, Step.parse("SUB %s/%s".formatted(step.topic(), step.channel())));
+    }
+    Await.pass(Duration.ofMillis(step.number("millis", 0)));
+    if (hidden.isPresent()) {
+      hidden.get().close();
+      Await.pass(REOPENED_WITHIN);
+    }
   }
 
   /** Only real nodes have a membership. */

@@ -28,7 +28,8 @@ final class Generator {
 
   /** Steps whose model assumes that nothing else runs. */
   private static final Pattern ALONE =
-      Pattern.compile("settle|probe|restore|small-disk|archive|-object|republish|wait|CLS| & ");
+      Pattern.compile(
+          "settle|probe|restore|small-disk|archive|-object|-segment|republish|wait|CLS| & ");
 
   private static final Pattern NODE_FAULT =
       Pattern.compile(
@@ -57,6 +58,11 @@ final class Generator {
   /** A failed write may still be stored, above all if the node dies before it can undo it. */
   private static final String FAILED_WRITE =
       "PUB T;fail-disk millis=300 {percent=30|only=fsync|only=fsync};{PUB|MPUB|/mpub} T batches=4 count=2;{crash|crash|crash|power-cut}";
+
+  /** Any kind of call to the file system fails, once or for a while. */
+  private static final String FAILING_CALLS =
+      "fail-disk calls={stat|stat|list|open|read|create|rename|delete|stat,open,list|all|all} error={EIO|EACCES|EMFILE}"
+          + " {millis={100|1000|3000} percent={3|20|100}|millis=3000 once={1|2|3|5|8|13|{2|3|4|5}{0|1|2|3|4|5|6|7|8|9}}}";
 
   /**
    * Steps that belong together.
@@ -214,6 +220,29 @@ final class Generator {
               List.of(
                   "{stall-disk millis={300|7000}|fail-disk millis={20|300|3000} percent={10|100}}",
                   FAILED_WRITE)),
+          new Feature(
+              "failing-calls",
+              35,
+              Store.SIMULATED::equals,
+              "",
+              List.of(
+                  FAILING_CALLS + ";*",
+                  FLOOD
+                      + ";"
+                      + FAILING_CALLS
+                      + " start=true;{crash|restart|restart|power-cut};{PUB T|"
+                      + SUB
+                      + "}",
+                  FLOOD + ";restart;" + FAILING_CALLS + ";" + SUB)),
+          new Feature(
+              "missing-segments",
+              15,
+              Store.SIMULATED::equals,
+              "",
+              List.of(
+                  "{"
+                      + FLOOD
+                      + "|};hide-segment T/C segment={0|1|2|3|7} {file=true|} millis={300|3000}")),
           new Feature(
               "failovers",
               70,

@@ -8,11 +8,13 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.ThrowableProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
+import io.herald.multijvm.simulation.FaultyFileSystem;
 import io.herald.multijvm.simulation.SimulatedNode;
 import io.herald.multijvm.simulation.SimulatedNode.Tuning;
 import io.herald.multijvm.simulation.Simulation;
@@ -21,13 +23,18 @@ import io.herald.multijvm.simulation.World;
 import io.herald.persistence.journal.SimulatedDisk;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.testkit.NsqConnection;
+import java.io.Closeable;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
@@ -59,6 +66,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private long disturbedUntil;
   private boolean hasDiskFailed; // since the node started
   private boolean hasDamagedCursor;
+  private boolean isStarting;
+  private boolean failsAtStart; // whether the current disk fault outlasts the process
   private Run run; // null until the script begins
 
   /** A node's disk, and its process if it has one. */
@@ -70,6 +79,15 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     private Machine(int index, Path directory, long bytes) throws IOException {
       this.index = index;
       this.disk = new SimulatedDisk(simulation, directory.resolve("node" + index), bytes);
+      disk.onFailure = this::onDiskFailure;
+    }
+
+    /** A single failure may come at any time, also in the first second of the next process. */
+    private void onDiskFailure(FaultyFileSystem.Call call) {
+      situations.count("failed " + call, true);
+      situations.count("failed " + call + " at startup", isStarting);
+      hasDiskFailed = true;
+      disturb("fail-disk", 0, AFTERMATH_MILLIS);
     }
 
     private SimulatedNode process() throws ConnectException {
@@ -207,7 +225,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
                 event.getFormattedMessage());
     if (event.getThrowableProxy() != null) {
       line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
-      if (!line.contains(SimulatedDisk.ERROR)) {
+      if (!SimulatedDisk.ERRORS.matcher(line).find()) {
         stackTraces.add(line);
       }
     }
@@ -247,15 +265,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
           endangerFinishes(step.verb());
         }
       }
-      case "fail-disk" -> {
-        hasDiskFailed = true;
-        endangerFinishes(step.verb());
-        machine.disk.fail(
-            step.number("percent", 100),
-            !tuning.acknowledgesBeforeFsync(),
-            step.text("only").equals("fsync"));
-        repairLater(step, machine.disk::repair);
-      }
+      case "fail-disk" -> failDisk(machine, step);
       case "isolate" -> {
         world.isolated.add(machine.index);
         repairLater(step, () -> world.isolated.remove(machine.index));
@@ -271,6 +281,44 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
             });
       }
     }
+  }
+
+  /**
+   * Makes writes and fsyncs fail, or the kinds of {@code calls}. With {@code once=N}, only the Nth
+   * of them fails. With {@code start=true}, the fault continues in the next process.
+   */
+  private void failDisk(Machine machine, Step step) {
+    String calls = step.text("only") + step.text("calls");
+    Set<FaultyFileSystem.Call> failing = EnumSet.allOf(FaultyFileSystem.Call.class);
+    if (!calls.equals("all")) {
+      List<String> names = List.of((calls.isEmpty() ? "create,write,fsync" : calls).split(",", -1));
+      failing.removeIf(each -> !names.contains(each.name().toLowerCase(Locale.ROOT)));
+    }
+    String error = step.options().getOrDefault("error", "EIO");
+    endangerFinishes(step.verb());
+    machine.disk.fail(
+        failing,
+        SimulatedDisk.Errno.valueOf(error),
+        step.number("percent", 100),
+        !tuning.acknowledgesBeforeFsync());
+    if (step.number("once", 0) > 0) {
+      machine.disk.failOnly(step.number("once", 0));
+    }
+    failsAtStart = step.is("start");
+    repairLater(step, machine.disk::repair);
+  }
+
+  @Override
+  Optional<Closeable> hideSegment(Step step) throws IOException {
+    Machine machine = nodes.get(0);
+    if (!machine.disk.wasClosedCleanly()) {
+      return Optional.empty(); // its last batches may be only in the commit log
+    }
+    Optional<Closeable> hidden =
+        machine.disk.hideSegment(step.number("segment", 0), step.is("file"));
+    situations.count("hidden segment", hidden.isPresent());
+    disturb(step.verb(), 0, step.number("millis", 0) + AFTERMATH_MILLIS);
+    return hidden;
   }
 
   private void repairLater(Step step, Runnable repair) {
@@ -349,19 +397,42 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         Duration.ZERO);
   }
 
-  /** A node whose disk fails while it starts may exit, so the disks work again first. */
+  /** A node whose disk fails while it starts may exit. It is restarted once the disk works. */
   @Override
   void startAll() {
-    for (Machine machine : nodes) {
-      if (machine.process == null) {
-        hasDiskFailed = false;
-        hasDamagedCursor = false;
+    List<Machine> down = nodes.stream().filter(each -> each.process == null).toList();
+    boolean mayExit = failsAtStart && !down.isEmpty();
+    for (Machine machine : down) {
+      hasDiskFailed = false;
+      hasDamagedCursor = false;
+      if (!mayExit) {
         machine.disk.repair();
-        machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
       }
+      isStarting = true;
+      machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
+    }
+    if (mayExit) {
+      failsAtStart = false;
+      restartAfterExit(down.get(0));
     }
     for (Machine machine : nodes) {
       await("start", machine.process.started());
+    }
+    isStarting = false;
+  }
+
+  private void restartAfterExit(Machine machine) {
+    CompletableFuture<Void> started = machine.process.started();
+    if (clients.await(started, START_LIMIT) && started.isCompletedExceptionally()) {
+      Throwable cause = started.handle((never, failure) -> failure).join();
+      run.note("the node exits: " + cause);
+      if (SimulatedDisk.ERRORS
+          .matcher(ThrowableProxyUtil.asString(new ThrowableProxy(cause)))
+          .find()) {
+        machine.process.kill();
+        machine.process = null;
+        startAll();
+      }
     }
   }
 

@@ -33,6 +33,9 @@ class SimulationTest {
           "OverflowAdded",
           "ChannelsConfirmed",
           "crash at a disk operation",
+          "failed STAT at startup",
+          "failed READ",
+          "hidden segment",
           "crash during SUB",
           "election during SUB",
           "election during power-cut");
@@ -47,6 +50,11 @@ class SimulationTest {
           "SegmentArchived during power-cut",
           "SegmentSealed during backup",
           "MessagesLost",
+          "failed LIST",
+          "failed OPEN",
+          "failed CREATE",
+          "failed RENAME",
+          "failed DELETE",
           "crash during /channel/redrive",
           "power-cut during /channel/seek",
           "election during /topic/delete");

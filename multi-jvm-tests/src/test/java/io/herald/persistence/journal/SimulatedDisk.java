@@ -1,13 +1,21 @@
 package io.herald.persistence.journal;
 
+import static io.herald.multijvm.simulation.FaultyFileSystem.real;
+
+import io.herald.multijvm.simulation.FaultyFileSystem;
+import io.herald.multijvm.simulation.FaultyFileSystem.Call;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.MissingSegments;
 import io.herald.persistence.journal.RepairReport.Kind;
+import io.herald.protocol.file.FileStatus;
 import java.io.ByteArrayInputStream;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -18,16 +26,35 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
  * A node's disk in the simulation, which outlives its processes. The files are real, and {@link
- * PowerCutStorage} tracks what is durable. It fills up, stalls and fails, and a process can die in
- * the middle of any of its operations.
+ * PowerCutStorage} tracks what is durable. It fills up and stalls, any call can fail, and a process
+ * can die in the middle of any write.
  */
 public final class SimulatedDisk {
-  /** The message of an injected failure. */
-  public static final String ERROR = "Input/output error";
+  /** Matches the message of every injected failure. */
+  public static final Pattern ERRORS =
+      Pattern.compile(
+          "Input/output error|Too many open files|AccessDeniedException|permission denied");
+
+  /** The errors that a call can fail with, as the JDK throws them. */
+  public enum Errno {
+    EIO,
+    EACCES,
+    EMFILE;
+
+    IOException of(Path path) {
+      return switch (this) {
+        case EIO -> new FileSystemException(path.toString(), null, "Input/output error");
+        case EACCES -> new AccessDeniedException(path.toString());
+        case EMFILE -> new FileSystemException(path.toString(), null, "Too many open files");
+      };
+    }
+  }
 
   private static final int BLOCK_BYTES = 256;
 
@@ -35,6 +62,7 @@ public final class SimulatedDisk {
   private final Path parent;
   private final long totalBytes;
   private final Set<Storage.File> open = new LinkedHashSet<>();
+  private final FaultyFileSystem files = new FaultyFileSystem(this::check);
   private int images;
   private Path root;
   private PowerCutStorage storage;
@@ -43,9 +71,14 @@ public final class SimulatedDisk {
   private long usedAtMost;
   private int failingPercent;
   private boolean mayDropCache;
-  private boolean failsOnlyFsyncs;
+  private Set<Call> failingCalls = Set.of();
+  private Errno errno = Errno.EIO;
+  private int callsToFailure; // for a single failure; 0 = none
   private int operationsToCrash; // 0 = never
   private Runnable crash;
+
+  /** Is told of each call that fails. */
+  public Consumer<Call> onFailure = call -> {};
 
   /** Creates an empty disk in a directory. */
   public SimulatedDisk(Simulation simulation, Path parent, long totalBytes) throws IOException {
@@ -74,7 +107,7 @@ public final class SimulatedDisk {
 
   /** Locks the directory for a process, which {@code kill} ends. */
   public EmbeddedStoreSetup mount(Host host, Optional<Replication> replication, Runnable kill) {
-    lock = DataDirectory.open(root);
+    lock = DataDirectory.open(files.view(root));
     crash = kill;
     operationsToCrash = 0;
     return new EmbeddedStoreSetup(lock, new Mounted(host), replication);
@@ -160,21 +193,84 @@ public final class SimulatedDisk {
   }
 
   /**
-   * Makes this percentage of all writes and fsyncs fail.
+   * Makes this percentage of these calls fail.
    *
    * @param dropsCache whether a failed fsync may also revert the file to its content on disk
-   * @param onlyFsyncs whether only the fsyncs of files fail, as when the page cache takes all
-   *     writes
    */
-  public void fail(int percent, boolean dropsCache, boolean onlyFsyncs) {
-    failsOnlyFsyncs = onlyFsyncs;
+  public void fail(Set<Call> calls, Errno error, int percent, boolean dropsCache) {
+    failingCalls = calls;
+    errno = error;
     mayDropCache = dropsCache;
     failingPercent = percent;
+    callsToFailure = 0;
+  }
+
+  /** Makes only one of the next failing calls fail, counted from 1. */
+  public void failOnly(int call) {
+    failingPercent = 0;
+    callsToFailure = call;
   }
 
   /** Ends the failures. */
   public void repair() {
-    fail(0, false, false);
+    fail(Set.of(), Errno.EIO, 0, false);
+  }
+
+  private boolean fails(Call call) {
+    if (!failingCalls.contains(call)) {
+      return false;
+    }
+    boolean fails =
+        callsToFailure > 0
+            ? --callsToFailure == 0
+            : failingPercent > 0 && simulation.random().nextInt(100) < failingPercent;
+    if (fails) {
+      onFailure.accept(call);
+    }
+    return fails;
+  }
+
+  private void check(Call call, Path path) throws IOException {
+    if (fails(call)) {
+      throw errno.of(path);
+    }
+  }
+
+  public boolean wasClosedCleanly() {
+    return Files.exists(root.resolve("clean"));
+  }
+
+  /**
+   * Moves the directory of a segment, or one of its files, out of the data directory. It must not
+   * be mounted.
+   *
+   * @return puts it back, unless the segment has been deleted; empty if there is no segment
+   */
+  public Optional<Closeable> hideSegment(int number, boolean isOneFile) throws IOException {
+    List<Path> segments =
+        FileStatus.list(root.resolve("journal")).stream()
+            .filter(each -> each.getFileName().toString().startsWith("segment|"))
+            .toList();
+    if (segments.isEmpty()) {
+      return Optional.empty();
+    }
+    Path segment = segments.get(number % segments.size());
+    List<Long> logFiles = LogFile.firstSequenceNrs(segment);
+    // Never the last file: an open segment would look complete without it.
+    Path hidden =
+        isOneFile && logFiles.size() > 1
+            ? segment.resolve(LogFile.name(logFiles.get(number % (logFiles.size() - 1))))
+            : segment;
+    Path away = Files.move(hidden, parent.resolve("hidden"));
+    Path marker = root.resolve("snapshots").resolve(segment.getFileName());
+    return Optional.of(
+        () -> {
+          if (Files.exists(hidden.equals(segment) ? marker : segment)) {
+            Files.move(away, hidden);
+          } else {
+            PrivateDirectory.delete(away);
+          }
+        });
   }
 
   private long measure() {
@@ -228,49 +324,49 @@ public final class SimulatedDisk {
       this.host = host;
     }
 
-    /** Returns whether the operation is to fail. */
-    private boolean begin() {
+    private void mayCrash() {
       if (operationsToCrash > 0 && --operationsToCrash == 0) {
         crash.run();
       }
-      return failingPercent > 0 && simulation.random().nextInt(100) < failingPercent;
     }
 
-    private void beginOrFail() throws IOException {
-      if (begin() && !failsOnlyFsyncs) {
-        throw new IOException(ERROR);
-      }
+    private void change(Call call, Path path) throws IOException {
+      mayCrash();
+      check(call, path);
     }
 
     @Override
     public File open(Path path) throws IOException {
-      return new SimulatedFile(path, storage.open(path));
+      check(Call.OPEN, path);
+      return new SimulatedFile(path, storage.open(real(path)));
     }
 
     @Override
     public File create(Path path) throws IOException {
-      beginOrFail();
-      return new SimulatedFile(path, storage.create(path));
+      change(Call.CREATE, path);
+      return new SimulatedFile(path, storage.create(real(path)));
     }
 
     @Override
     public File createMapped(Path path, long mappedBytes) throws IOException {
-      return create(path);
+      return createNew(path);
     }
 
     @Override
     public void syncDirectory(Path directory) throws IOException {
-      if (directory.startsWith(root)) {
-        beginOrFail();
-        storage.syncDirectory(directory);
+      if (real(directory).startsWith(root)) {
+        change(Call.WRITE, directory);
+        storage.syncDirectory(real(directory));
       }
     }
 
     private final class SimulatedFile implements Storage.File {
+      private final Path path;
       private final Storage.File file;
       private final boolean isCommitLog; // which is allocated in advance
 
       SimulatedFile(Path path, Storage.File file) {
+        this.path = path;
         this.file = file;
         this.isCommitLog = path.toString().endsWith(CommitLog.SUFFIX);
         open.add(file);
@@ -278,12 +374,13 @@ public final class SimulatedDisk {
 
       @Override
       public int read(ByteBuffer target, long position) throws IOException {
+        check(Call.READ, path);
         return file.read(target, position);
       }
 
       @Override
       public int write(ByteBuffer source, long position) throws IOException {
-        beginOrFail();
+        change(Call.WRITE, path);
         long growth = isCommitLog ? 0 : Math.max(0, position + source.remaining() - file.bytes());
         if (growth > 0 && usedAtMost + growth > capacity && measure() + growth > capacity) {
           throw new IOException("No space left on device");
@@ -298,18 +395,21 @@ public final class SimulatedDisk {
         if (isCommitLog) {
           host.pause(simulation.delay(2000) + host.diskStall());
         }
-        storage.failForces(begin() ? 1 : 0, mayDropCache && simulation.random().nextBoolean());
+        mayCrash();
+        storage.failForces(
+            fails(Call.FSYNC) ? 1 : 0, mayDropCache && simulation.random().nextBoolean());
         file.force();
       }
 
       @Override
       public void truncate(long bytes) throws IOException {
-        beginOrFail();
+        change(Call.WRITE, path);
         file.truncate(bytes);
       }
 
       @Override
       public long bytes() throws IOException {
+        check(Call.STAT, path);
         return file.bytes();
       }
 
