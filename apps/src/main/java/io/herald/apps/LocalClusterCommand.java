@@ -3,6 +3,9 @@ package io.herald.apps;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.persistence.journal.PrivateDirectory;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.LinkOption;
 import io.herald.config.NodeSettings;
 import io.herald.config.SettingException;
 import io.herald.protocol.file.FileStatus;
@@ -123,11 +126,11 @@ final class LocalClusterCommand implements Callable<Integer> {
     Files.createDirectories(
         directory,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    claim(nodes, offset);
     try (FileChannel lock = FileChannel.open(lockFile(), CREATE, WRITE)) {
       if (lock.tryLock() == null) {
         throw alreadyRunning();
       }
-      Files.writeString(offsetFile(), offset + "\n");
       String secret = secret();
       StopSignals signals = StopSignals.install();
       signals.started();
@@ -135,8 +138,33 @@ final class LocalClusterCommand implements Callable<Integer> {
     }
   }
 
+  /** The offset file is written first, so without it, the other files are not Herald's. */
+  private void claim(List<LocalClusterNode> nodes, int offset) throws IOException {
+    String stored = storedOffset();
+    if (stored.equals(Integer.toString(offset))) {
+      return;
+    }
+    List<Path> files = new ArrayList<>(List.of(lockFile(), secretFile()));
+    nodes.forEach(node -> files.addAll(List.of(node.log(), node.pidFile(), node.restartFile())));
+    if (!stored.isEmpty()) {
+      files.add(offsetFile());
+    }
+    for (Path file : files) {
+      if (FileStatus.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+        throw new IllegalStateException(
+            file + " does not belong to a local cluster; choose another --data-path");
+      }
+    }
+    Files.writeString(offsetFile(), offset + "\n", CREATE, WRITE, StandardOpenOption.SYNC);
+    PrivateDirectory.sync(directory);
+  }
+
+  private String storedOffset() throws IOException {
+    return FileStatus.exists(offsetFile()) ? Files.readString(offsetFile()).strip() : "";
+  }
+
   private int portOffset() throws IOException {
-    String stored = FileStatus.exists(offsetFile()) ? Files.readString(offsetFile()).strip() : "";
+    String stored = storedOffset();
     Optional<Integer> first =
         Optional.of(stored).filter(text -> text.matches("\\d{1,5}")).map(Integer::valueOf);
     int offset = portOffset.or(() -> first).orElse(0);
@@ -175,7 +203,7 @@ final class LocalClusterCommand implements Callable<Integer> {
   }
 
   private String secret() throws IOException {
-    Path file = directory.resolve("cluster.secret");
+    Path file = secretFile();
     if (!FileStatus.exists(file)) {
       Files.createFile(
           file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
@@ -241,6 +269,10 @@ final class LocalClusterCommand implements Callable<Integer> {
 
   private Path lockFile() {
     return directory.resolve("cluster.lock");
+  }
+
+  private Path secretFile() {
+    return directory.resolve("cluster.secret");
   }
 
   private Path offsetFile() {

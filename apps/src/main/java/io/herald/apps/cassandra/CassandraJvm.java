@@ -1,5 +1,7 @@
 package io.herald.apps.cassandra;
 
+import java.nio.file.LinkOption;
+import java.nio.charset.StandardCharsets;
 import io.herald.protocol.file.FileStatus;
 import java.io.File;
 import java.io.IOException;
@@ -164,11 +166,26 @@ public final class CassandraJvm {
         </configuration>
         """;
 
+    /** The YAML file is written first, and says who wrote it. A crash may leave it empty. */
+    private static void checkOwn(Path yaml, Path logback) throws IOException {
+      boolean isOwn =
+          FileStatus.exists(yaml)
+              ? YAML.startsWith(
+                  Files.readString(yaml, StandardCharsets.ISO_8859_1).lines().findFirst().map(line -> line + "\n").orElse(""))
+              : !FileStatus.exists(logback, LinkOption.NOFOLLOW_LINKS);
+      if (!isOwn) {
+        throw new IOException(
+            "%s has a %s or %s that herald cassandra did not write; choose another --data-path"
+                .formatted(yaml.getParent(), yaml.getFileName(), logback.getFileName()));
+      }
+    }
+
     static ConfigFiles write(CassandraOptions options) throws IOException {
       Path directory = options.dataPath();
-      Files.createDirectories(options.log().getParent());
       Path yaml = directory.resolve("cassandra.yaml");
       Path logback = directory.resolve("logback.xml");
+      checkOwn(yaml, logback);
+      Files.createDirectories(options.log().getParent());
       Files.writeString(
           yaml,
           YAML.formatted(

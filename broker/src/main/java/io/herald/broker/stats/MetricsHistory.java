@@ -3,6 +3,7 @@ package io.herald.broker.stats;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
+import java.nio.file.LinkOption;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -250,7 +251,7 @@ public final class MetricsHistory {
           }
         }
       }
-      if (FileStatus.isDirectory(node) && list(node).isEmpty()) {
+      if (FileStatus.isDirectory(node, LinkOption.NOFOLLOW_LINKS) && list(node).isEmpty()) {
         Files.delete(node);
       }
     }
@@ -264,7 +265,7 @@ public final class MetricsHistory {
   }
 
   private static List<Path> list(Path directory) throws IOException {
-    return FileStatus.isDirectory(directory) ? FileStatus.list(directory) : List.of();
+    return FileStatus.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? FileStatus.list(directory) : List.of();
   }
 
   private static byte[] bytes(MetricsSample step) {

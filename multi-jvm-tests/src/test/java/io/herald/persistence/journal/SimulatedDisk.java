@@ -95,6 +95,7 @@ public final class SimulatedDisk {
 
   private void use(Path image) throws IOException {
     root = image.toRealPath();
+    DataDirectory.open(root).close(); // so that the format file is durable
     Files.writeString(root.resolve("archive-owner"), parent.getFileName() + "\n");
     storage = new PowerCutStorage(root);
     measure();

@@ -209,7 +209,9 @@ final class DirectoryStore implements ObjectStore {
         Files.deleteIfExists(path);
       }
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
-      collect(path, null, objects, objectsMax);
+      if (FileStatus.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) { // what is listed may be deleted
+        collect(path, null, objects, objectsMax);
+      }
     } else if (ObjectArchive.isKey(name)) {
       objects.add(new Listed(root.relativize(path).toString(), attributes.size()));
     }

@@ -1,5 +1,9 @@
 package io.herald.persistence.journal;
 
+import java.util.Set;
+import java.util.ArrayList;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.LinkOption;
 import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -24,12 +28,14 @@ import org.slf4j.LoggerFactory;
  * that a second node on the same directory exits with a clear one-line error. Close it after the
  * actor system has terminated.
  *
+ * <p>The directory may also contain the files of other programs. The format file is durable before
+ * any other file is created, so without it, a file with one of the {@link #NAMES} is not Herald's.
+ *
  * <pre>
  *   DIR/lock                            held by FileChannel.tryLock; contains the owner's PID as text
  *   DIR/format                          the data format version, at most {@value #FORMAT}, as text
  *   DIR/restoring                       exists during a {@link Restore} and blocks startup
  *   DIR/restored                        its mtime is the time of the last restore; see {@link RestoreMark}
- *   DIR/archive-owner                   a random ID for this node's objects in the archive
  *   DIR/clean                           exists after a clean shutdown; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
  *   DIR/journal/NAME/FIRST.skip         marks FIRST.log as incompressible; see {@link LogCompression}
@@ -56,6 +62,44 @@ public final class DataDirectory implements AutoCloseable {
 
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
+  static final String FORMAT_FILE = "format";
+
+  /** Everything that a node with any store, or a command, creates directly in a data directory. */
+  public static final Set<String> NAMES =
+      Set.of(
+          "archive",
+          "archive.tmp",
+          "archive-claim",
+          "archive-claim.tmp",
+          "archive-owner",
+          "archive-owner.tmp",
+          "clean",
+          "clean.tmp",
+          "clock",
+          "cluster-address",
+          "cluster-members",
+          "cluster-members.new",
+          "cluster-settings.json",
+          "cluster-settings.json.tmp",
+          "commit",
+          FORMAT_FILE,
+          "history",
+          "journal",
+          LOCK,
+          "raft",
+          "raft.gone",
+          "raft.new",
+          "raft.old",
+          RestoreMark.FILE,
+          "restored.tmp",
+          RESTORING,
+          "session",
+          "snapshots",
+          "trash");
+
+  /** The levels of subdirectories in which single files are deleted, through any link. */
+  private static final Map<String, Integer> LEVELS =
+      Map.of("journal", 1, "snapshots", 1, "raft", 2);
 
   // File locks are held per JVM, so a second store in the same JVM needs a separate guard.
   private static final Map<Path, DataDirectory> HELD = new HashMap<>();
@@ -74,24 +118,31 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Creates the directory if needed and locks it.
    *
-   * @throws DataDirectoryException if another process holds it, it has a different format, or a
-   *     restore into it was interrupted
+   * @throws DataDirectoryException if another process holds it, it is not Herald's, it has a
+   *     different format or a symbolic link, or a restore into it was interrupted
    * @throws UncheckedIOException if it cannot be created or written
    */
   public static DataDirectory open(Path directory) {
-    return open(directory, true);
+    return open(directory, new Storage.Disk());
   }
 
-  /** Like {@link #open}, but does not check the contents. */
+  static DataDirectory open(Path directory, Storage storage) {
+    return open(directory, storage, DataDirectory::checkUsable);
+  }
+
+  /** Like {@link #open}, but accepts an interrupted restore. */
   static DataDirectory openToRestore(Path directory) {
-    return open(directory, false);
+    return open(directory, new Storage.Disk(), held -> {});
   }
 
-  private static DataDirectory open(Path directory, boolean isChecked) {
+  private interface Check {
+    void run(DataDirectory held) throws IOException;
+  }
+
+  private static DataDirectory open(Path directory, Storage storage, Check check) {
     synchronized (HELD) {
       try {
-        if (!FileStatus.isDirectory(
-            directory)) { // an existing directory may contain unrelated files
+        if (!FileStatus.isDirectory(directory)) { // an existing one keeps its permissions
           PrivateDirectory.create(directory);
         }
         Path path = directory.toRealPath();
@@ -99,17 +150,32 @@ public final class DataDirectory implements AutoCloseable {
         if (HELD.containsKey(path)) {
           throw DataDirectoryException.locked(path, ownPid());
         }
-        DataDirectory held = lock(path);
-        if (isChecked) {
-          held.checkFormat();
+        if (checkFormat(path)) {
+          writeFormat(path, storage);
         }
-        HELD.put(path, held);
-        return held;
+        return lock(path)
+            .hold(
+                held -> {
+                  held.checkLevels();
+                  check.run(held);
+                });
       } catch (IOException e) {
         throw new UncheckedIOException(
             "cannot open data directory " + directory + ": " + FileErrors.describe(e), e);
       }
     }
+  }
+
+  /** Keeps the lock only if the check passes. */
+  private DataDirectory hold(Check check) throws IOException {
+    try {
+      check.run(this);
+    } catch (IOException | RuntimeException refused) {
+      unlock();
+      throw refused;
+    }
+    HELD.put(path, this);
+    return this;
   }
 
   /**
@@ -128,12 +194,11 @@ public final class DataDirectory implements AutoCloseable {
         throw new NoSuchFileException(
             path.toString(), null, "not a data directory: there is no file named " + LOCK);
       }
+      var unused = checkFormat(path);
       FileChannel channel = FileChannel.open(path.resolve(LOCK), StandardOpenOption.READ);
       FileLock lock = channel.tryLock(0, Long.MAX_VALUE, true);
-      DataDirectory held = new DataDirectory(path, channel, obtained(path, channel, lock));
-      held.checkFormat();
-      HELD.put(path, held);
-      return held;
+      return new DataDirectory(path, channel, obtained(path, channel, lock))
+.hold(DataDirectory::checkUsable);
     }
   }
 
@@ -189,65 +254,103 @@ public final class DataDirectory implements AutoCloseable {
     return lock;
   }
 
-  /** Rejects incomplete data or data in a different format, and releases the lock in that case. */
-  private void checkFormat() throws IOException {
-    if (FileStatus.exists(path.resolve(RESTORING))) {
-      unlock();
-      throw DataDirectoryException.partlyRestored(path);
-    }
-    Optional<String> format = format();
-    boolean mayBeCompressed = format.equals(Optional.of(Integer.toString(FORMAT)));
-    if (mayBeCompressed && FrameCodec.failure().isPresent()) {
-      unlock(); // otherwise every compressed file would look damaged
-      throw DataDirectoryException.compressed(path, FrameCodec.failure().get());
-    }
-    boolean isUncompressed = format.equals(Optional.of(Integer.toString(UNCOMPRESSED_FORMAT)));
+  /**
+   * Rejects a directory that is not Herald's or has a different format, without changing it.
+   *
+   * @return whether it is new, or its first start has not got beyond the format file
+   */
+  private static boolean checkFormat(Path path) throws IOException {
+    List<String> used = usedNames(path); // first, because another process may be starting
+    Optional<String> format = format(path);
     // A later format may keep its data where this release does not look.
-    boolean isNumbered = format.filter(text -> text.matches("\\d{1,9}")).isPresent();
-    if ((isNumbered || hasData()) && !mayBeCompressed && !isUncompressed) {
-      unlock();
-      throw DataDirectoryException.ofAnotherFormat(
-          path,
-          format
-              .map(text -> isNumbered ? "format " + text : "a damaged format file")
-              .orElse("data without a format number"));
+    if (format.filter(text -> text.matches("\\d{1,9}")).isPresent()) {
+      int number = Integer.parseInt(format.get());
+      if (number != FORMAT && number != UNCOMPRESSED_FORMAT) {
+        throw DataDirectoryException.ofAnotherFormat(path, number);
+      }
+      return used.equals(List.of(FORMAT_FILE));
     }
+    if (format.filter(text -> text.matches("\0{0,2}")).isPresent()) { // its write was interrupted
+      used.remove(FORMAT_FILE);
+    }
+    if (!used.isEmpty()) {
+      throw DataDirectoryException.foreign(path, used);
+    }
+    return true;
   }
 
-  private Optional<String> format() throws IOException {
-    Path file = formatFile();
-    return FileStatus.exists(file)
-        ? Optional.of(
-            Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // accepts any byte
+  /** The {@link #NAMES} that exist, except for an empty {@link RestoreMark} of the operator. */
+  private static List<String> usedNames(Path path) throws IOException {
+    List<String> used = new ArrayList<>();
+    for (String name : NAMES.stream().sorted().toList()) {
+      Optional<BasicFileAttributes> file = status(path.resolve(name));
+      if (file.filter(BasicFileAttributes::isSymbolicLink).isPresent()) {
+        throw DataDirectoryException.linked(path.resolve(name));
+      }
+      if (file.filter(found -> !name.equals(RestoreMark.FILE) || !isEmptyFile(found)).isPresent()) {
+        used.add(name);
+      }
+    }
+    return used;
+  }
+
+  private static boolean isEmptyFile(BasicFileAttributes file) {
+    return file.isRegularFile() && file.size() == 0;
+  }
+
+  private static Optional<BasicFileAttributes> status(Path file) throws IOException {
+    return FileStatus.of(file, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /** Empty unless there is a file that is small enough to be a format file. */
+  private static Optional<String> format(Path path) throws IOException {
+    Path file = path.resolve(FORMAT_FILE);
+    return status(file).filter(found -> found.isRegularFile() && found.size() < 16).isPresent()
+        ? Optional.of(Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // any byte
         : Optional.empty();
   }
 
-  private boolean hasData() throws IOException {
-    for (Path directory : List.of(journal(), commit(), snapshots())) {
-      if (!FileStatus.listIfExists(directory).isEmpty()) {
-        return true;
+  private void checkLevels() throws IOException {
+    for (String name : LEVELS.keySet().stream().sorted().toList()) {
+      checkNoLink(path.resolve(name), LEVELS.get(name));
+    }
+  }
+
+  private static void checkNoLink(Path file, int levels) throws IOException {
+    Optional<BasicFileAttributes> found = status(file);
+    if (found.filter(BasicFileAttributes::isSymbolicLink).isPresent()) {
+      throw DataDirectoryException.linked(file);
+    }
+    if (levels > 0 && found.filter(BasicFileAttributes::isDirectory).isPresent()) {
+      for (Path child : FileStatus.list(file)) {
+        checkNoLink(child, levels - 1);
       }
     }
-    return false;
   }
 
-  /** Makes the directory and its format file durable before any data is written. */
-  void writeFormat(Storage storage) throws IOException {
-    if (!hasData()) { // otherwise it was checked when the directory was opened
-      declareFormat(storage, UNCOMPRESSED_FORMAT);
+  /** Rejects data that is incomplete, or that this process cannot decompress. */
+  private void checkUsable() throws IOException {
+    if (FileStatus.exists(path.resolve(RESTORING))) {
+      throw DataDirectoryException.partlyRestored(path);
+    }
+    boolean mayBeCompressed = format(path).equals(Optional.of(Integer.toString(FORMAT)));
+    if (mayBeCompressed && FrameCodec.failure().isPresent()) {
+      // Otherwise every compressed file would look damaged.
+      throw DataDirectoryException.compressed(path, FrameCodec.failure().get());
     }
   }
 
-  /**
-   * Writes the format file for data restored from a backup. No node can start on the directory
-   * until this file exists.
-   */
-  void declareFormat(Storage storage, int format) throws IOException {
-    makeNameDurable(storage);
-    try (Storage.File file = storage.create(formatFile())) {
-      file.writeFully(StandardCharsets.US_ASCII.encode(format + "\n"), 0);
+  /** Makes a new directory and its format file durable. */
+  private static void writeFormat(Path path, Storage storage) throws IOException {
+    makeNameDurable(path, storage);
+    Path format = path.resolve(FORMAT_FILE);
+    // Never truncates, because another process may be starting on the same directory.
+    try (Storage.File file =
+        FileStatus.exists(format) ? storage.open(format) : storage.create(format)) {
+      file.writeFully(StandardCharsets.US_ASCII.encode(UNCOMPRESSED_FORMAT + "\n"), 0);
       file.force();
     }
+    storage.syncDirectory(path);
   }
 
   /** Durably raises the format. Overwrites one digit, which is atomic and needs no space. */
@@ -262,7 +365,7 @@ public final class DataDirectory implements AutoCloseable {
    * Also fsyncs the parent directories: losing one of their entries in a power failure would lose
    * all data.
    */
-  private void makeNameDurable(Storage storage) throws IOException {
+  private static void makeNameDurable(Path path, Storage storage) throws IOException {
     Object disk = Files.getAttribute(path, "unix:dev");
     Path above = path.getParent();
     while (above != null && Files.getAttribute(above, "unix:dev").equals(disk)) {
@@ -298,7 +401,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   Path formatFile() {
-    return path.resolve("format");
+    return path.resolve(FORMAT_FILE);
   }
 
   Path journal() {

@@ -1,10 +1,10 @@
 package io.herald.persistence.journal;
 
+import java.util.List;
 import java.nio.file.Path;
 
 /**
- * Thrown when the data directory is in use by another process, is incomplete, or has a different
- * format. The message is one line that tells the operator what to do.
+ * Thrown when the data directory is in use by another process, is not Herald's, is incomplete, or has a different format. The message is one line that tells the operator what to do.
  */
 public final class DataDirectoryException extends IllegalStateException {
   private static final long serialVersionUID = 1L;
@@ -30,14 +30,24 @@ public final class DataDirectoryException extends IllegalStateException {
         "data directory " + directory + " has compressed segments, but this process " + reason);
   }
 
-  /**
-   * The directory was written by another release.
-   *
-   * @param found a description of its format
-   */
-  static DataDirectoryException ofAnotherFormat(Path directory, String found) {
+  static DataDirectoryException foreign(Path directory, List<String> names) {
     return new DataDirectoryException(
-        ("data directory %s has %s, but this release reads formats %d and %d: start with an empty"
+        ("data directory %s has no valid format file, but has names that Herald would overwrite or"
+                + " delete: %s. Nothing has been changed. Choose another --data-path, such as a new"
+                + " subdirectory. If these are Herald's files, put the format file back")
+            .formatted(directory, String.join(", ", names)));
+  }
+
+  static DataDirectoryException linked(Path link) {
+    return new DataDirectoryException(
+        link
+            + " is a symbolic link, through which Herald could overwrite or delete files outside"
+            + " its data directory. Move the files back, or choose another --data-path");
+  }
+
+  static DataDirectoryException ofAnotherFormat(Path directory, int found) {
+    return new DataDirectoryException(
+        ("data directory %s has format %d, but this release reads formats %d and %d: start with an empty"
                 + " --data-path, or with the release that wrote it")
             .formatted(directory, found, DataDirectory.UNCOMPRESSED_FORMAT, DataDirectory.FORMAT));
   }

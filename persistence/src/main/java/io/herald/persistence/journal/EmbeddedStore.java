@@ -136,7 +136,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
           List.of(data.journal(), data.commit(), data.snapshots(), data.trash())) {
         PrivateDirectory.create(directory);
       }
-      data.writeFormat(storage);
       CleanMark before = CleanMark.read(data.cleanMark());
       Files.deleteIfExists(data.cleanMark());
       storage.syncDirectory(data.path());

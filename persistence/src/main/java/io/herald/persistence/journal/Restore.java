@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.Set;
 import io.herald.protocol.file.FileStatus;
 import java.io.DataInputStream;
 import java.io.EOFException;
@@ -88,43 +89,43 @@ public final class Restore {
         Files.write(mark, new byte[0]);
         DISK.syncDirectory(data.path());
         deleteData(data);
+        data.allowCompressedFiles(DISK);
         new Restore(data.path()).run(backup, progress);
         RestoreMark.write(data.path());
-        data.declareFormat(DISK, DataDirectory.FORMAT);
-        DISK.syncDirectory(data.path());
         Files.delete(mark);
         DISK.syncDirectory(data.path());
       } catch (IOException | RuntimeException failure) {
         deleteData(data);
-        Files.deleteIfExists(mark);
-        Files.delete(data.path().resolve(DataDirectory.LOCK));
+        // In this order, a crash leaves a directory that is either empty or marked as incomplete.
+        for (Path last : List.of(mark, data.path().resolve(DataDirectory.LOCK), data.formatFile())) {
+          DISK.syncDirectory(data.path());
+          Files.deleteIfExists(last);
+        }
         throw failure;
       }
     }
   }
 
-  /** Accepts the leftovers of an interrupted restore, because no node has used them. */
+  /**
+   * Accepts the leftovers of an interrupted restore, because no node has used them. {@link
+   * DataDirectory} checks that they are Herald's.
+   */
   private static void checkUnused(Path directory) throws IOException {
-    if (!FileStatus.exists(directory)
-        || FileStatus.exists(directory.resolve(DataDirectory.RESTORING))) {
-      return;
-    }
-    try (Stream<Path> files = Files.list(directory)) {
-      if (files.anyMatch(
-          file -> !file.endsWith(LOST_FOUND) && !file.endsWith(DataDirectory.LOCK))) {
-        throw new IOException(
-            directory + " is not empty: specify a new directory or move its contents elsewhere");
-      }
+    List<String> names =
+        FileStatus.listIfExists(directory).stream()
+            .map(file -> file.getFileName().toString())
+            .toList();
+    if (!names.contains(DataDirectory.RESTORING)
+        && !Set.of(LOST_FOUND, DataDirectory.FORMAT_FILE, DataDirectory.LOCK).containsAll(names)) {
+      throw new IOException(
+          directory + " is not empty: specify a new directory or move its contents elsewhere");
     }
   }
 
   /** Deletes only what a restore writes. */
   private static void deleteData(DataDirectory data) throws IOException {
-    Path mark = data.path().resolve(RestoreMark.FILE);
-    for (Path each : List.of(data.journal(), data.snapshots(), data.formatFile(), mark)) {
-      if (FileStatus.exists(each)) {
-        PrivateDirectory.delete(each);
-      }
+    for (String name : List.of("journal", "snapshots", RestoreMark.FILE, RestoreMark.FILE + ".tmp")) {
+      PrivateDirectory.delete(data.path().resolve(name));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import java.nio.file.LinkOption;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
@@ -29,10 +30,10 @@ record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) 
   void empty() throws IOException {
     for (Path entry : FileStatus.list(data.trash())) {
       Path intent = entry.resolve(INTENT);
-      if (FileStatus.isDirectory(entry) && FileStatus.exists(intent)) {
+      if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS) && FileStatus.isRegularFile(intent, LinkOption.NOFOLLOW_LINKS)) {
         String name = Files.readString(intent, StandardCharsets.US_ASCII);
-        // An empty intent file was never completed, so nothing was moved.
-        if (name.endsWith("\n")) {
+        // An incomplete intent has moved nothing. A path could lead out of the data directory.
+        if (name.matches("(?!\\.+\n)[^/\\s\0]+\n")) {
           log.info("Finishing an interrupted deletion: {}", name.strip());
           move(entry, name.strip());
         }

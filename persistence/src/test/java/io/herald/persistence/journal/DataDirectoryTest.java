@@ -3,6 +3,11 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import org.junit.jupiter.params.provider.MethodSource;
+import java.util.List;
+import java.util.Set;
 import io.herald.config.Durability;
 import io.herald.testkit.Await;
 import java.nio.charset.StandardCharsets;
@@ -89,6 +94,15 @@ final class DataDirectoryTest {
     return path;
   }
 
+  private static void assertForeign(Path path) {
+    assertThatThrownBy(() -> DataDirectory.open(path))
+        .isInstanceOf(DataDirectoryException.class)
+        .hasMessageContaining("has no valid format file")
+        .hasMessageNotContaining("card");
+    assertThatThrownBy(() -> StoreCheck.run(path, damage -> {}, StoreCheckTest.NOTHING))
+        .hasMessageMatching(".*(has no valid format file|not a data directory).*");
+  }
+
   private void assertRefused(Path path, String found) {
     String reason =
         "data directory "
@@ -138,7 +152,7 @@ final class DataDirectoryTest {
   void aDamagedFormatIsNotQuoted(String content) throws Exception {
     Path path = written();
     Files.write(path.resolve("format"), content.getBytes(StandardCharsets.ISO_8859_1));
-    assertRefused(path, "a damaged format file");
+    assertForeign(path);
   }
 
   @ParameterizedTest
@@ -156,16 +170,93 @@ final class DataDirectoryTest {
   void aDirectoryWithoutAFormatIsRejected() throws Exception {
     Path path = written();
     Files.delete(path.resolve("format"));
-    assertRefused(path, "data without a format number");
+    assertForeign(path);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", "\0\0", "3\n"})
+  void aFirstStartThatCrashedIsRepeated(String format) throws Exception {
+    Path path = Files.createDirectories(root.resolve("data"));
+    Files.writeString(path.resolve("format"), format);
+    assertThat(written().resolve("format")).hasContent("3\n");
   }
 
   @Test
-  void aDirectoryWithoutDataGetsThisFormat() throws Exception {
-    Path path = Files.createDirectories(root.resolve("data"));
-    Files.createDirectories(path.resolve("journal"));
-    Files.createFile(path.resolve("lock"));
-    Files.createFile(path.resolve("format")); // power failed right after it was created
-    assertThat(written().resolve("format")).hasContent("3\n");
+  void theFormatIsDurableBeforeAnyOtherFileExists() throws Exception {
+    var storage = new PowerCutStorage(root);
+    storage.failForceOf("format");
+    assertThatThrownBy(() -> DataDirectory.open(root, storage)).hasMessageContaining("error");
+    assertThat(root.toFile().list()).containsExactly("format");
+
+    DataDirectory.open(root, storage).close();
+    storage.copyDurable(root, Files.createDirectory(root.resolve("cut")));
+    assertThat(root.resolve("cut/format")).hasContent("3\n");
+  }
+
+  static Set<String> names() {
+    return DataDirectory.NAMES;
+  }
+
+  @ParameterizedTest
+  @MethodSource("names")
+  void aForeignFileWithOneOfHeraldsNamesIsLeftAlone(String name) throws Exception {
+    Files.writeString(root.resolve(name), "card");
+    assertForeign(root);
+    assertThat(root.toFile().list()).containsExactly(name);
+    assertThat(root.resolve(name)).hasContent("card");
+  }
+
+  @Test
+  void otherFilesAndTheOperatorsRestoreMarkAreAccepted() throws Exception {
+    Path path = Files.createDirectories(root.resolve("data/lost+found")).getParent();
+    Files.writeString(path.resolve("nsqd.dat"), "{}");
+    Files.createFile(path.resolve("restored"));
+    assertThat(written().resolve("nsqd.dat")).hasContent("{}");
+  }
+
+  @Test
+  void aRestoreDoesNotTakeForeignFilesForItsLeftovers() throws Exception {
+    Path kept = foreignFile("journal/2026");
+    Files.createFile(root.resolve("restoring"));
+    var backup = new ByteArrayInputStream(new byte[0]);
+    assertThatThrownBy(() -> Restore.run(backup, root, (bytes, total) -> {}))
+        .hasMessageContaining("has no valid format file");
+    assertThat(kept).exists();
+  }
+
+  private Path foreignFile(String name) throws IOException {
+    Files.createDirectories(root.resolve(name).getParent());
+    return Files.writeString(root.resolve(name), "p\n");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"trash", "lock", "journal", "journal/p", "snapshots/p", "raft/0/current"})
+  void aLinkInPlaceOfHeraldsFilesIsRejected(String name) throws Exception {
+    Path link = written().resolve(name);
+    Path kept = foreignFile("elsewhere/report");
+    PrivateDirectory.delete(link);
+    Files.createDirectories(link.getParent());
+    Files.createSymbolicLink(link, kept.getParent());
+
+    assertThatThrownBy(this::written).hasMessageStartingWith(link + " is a symbolic link");
+    assertThat(kept).exists();
+    assertThat(DataDirectory.isHeld(root.resolve("data"))).isFalse();
+  }
+
+  @Test
+  void emptyingTheTrashNeverLeavesTheDataDirectory() throws Exception {
+    Path path = written();
+    List<Path> kept = List.of(foreignFile("elsewhere/purge"), foreignFile("elsewhere/a/report"));
+    Files.createSymbolicLink(path.resolve("trash/link"), root.resolve("elsewhere"));
+    Path entry = Files.createDirectory(path.resolve("trash/entry"));
+    Files.createSymbolicLink(entry.resolve("link"), root.resolve("elsewhere"));
+    Files.writeString(entry.resolve("purge"), "../../elsewhere\n");
+
+    try (var store = RawStore.withoutForce(RawStore.settings(path, Durability.PROCESS))) {
+      assertThat(store.highest("p")).isEqualTo(1);
+    }
+    assertThat(path.resolve("trash")).isEmptyDirectory();
+    assertThat(kept).allSatisfy(file -> assertThat(file).exists());
   }
 
   @Test

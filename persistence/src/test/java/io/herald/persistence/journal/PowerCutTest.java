@@ -89,7 +89,7 @@ final class PowerCutTest {
   void aPausedChannelStaysPaused() throws IOException {
     var storage = new PowerCutStorage(root);
     Path cut = root.resolve("cut");
-    try (DataDirectory data = DataDirectory.open(root.resolve("data"));
+    try (DataDirectory data = DataDirectory.open(root.resolve("data"), storage);
         var system = new StoreSystem(data, storage, Durability.POWER)) {
       var journal = new JournalProbe(system, system.journal());
       List<CursorEvent> events =

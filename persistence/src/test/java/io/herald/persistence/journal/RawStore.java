@@ -64,7 +64,7 @@ final class RawStore implements AutoCloseable {
       Storage storage,
       Executor executor,
       Optional<Replication> replication) {
-    this.data = DataDirectory.open(settings.directory());
+    this.data = DataDirectory.open(settings.directory(), storage);
     this.durability = settings.durability();
     this.store = EmbeddedStore.open(data, settings, storage, replication, executor);
   }
