@@ -68,6 +68,7 @@ cases:
 
   - failures:
       - "Embedded store: Disk corruption"
+      - "Embedded store: A segment is missing"
       - "Replicated store: Disk corruption on one node"
     series:
       a herald_recent_incident{kind="disk_damage"}: {before: 0, 0: 1}
@@ -327,6 +328,7 @@ cases:
 
   - failures:
       - "Unconsumed messages: The files of a topic or channel cannot be opened"
+      - "Embedded store: Files cannot be read or opened"
     series:
       a herald_store_errors_total: {before: 0, 0: 0.1/s}
 

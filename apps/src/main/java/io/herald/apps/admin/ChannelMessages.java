@@ -124,7 +124,7 @@ final class ChannelMessages {
     }
     if (!listed.unreadable().isEmpty()) {
       lines.add(
-          "omitted %s that cannot be read from the archive; see herald status"
+          "omitted %s that cannot be read now; see herald verify"
               .formatted(TextTable.count(listed.unreadable().size(), "message")));
     }
     return lines;

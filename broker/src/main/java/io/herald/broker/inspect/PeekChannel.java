@@ -41,7 +41,8 @@ public record PeekChannel(
    *
    * @param entries up to the requested limit
    * @param lost the IDs of matching messages that are missing from the log
-   * @param unreadable the IDs of matching messages that cannot be read from the archive now
+   * @param unreadable the IDs of matching messages that the archive cannot return now, or whose
+   *     segment is missing
    * @param isTruncated whether entries may be missing although the limit was not reached. Messages
    *     are omitted if they are too large, are parked in the log, or turn out to be deferred or for
    *     another channel

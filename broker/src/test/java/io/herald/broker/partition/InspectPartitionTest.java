@@ -291,7 +291,7 @@ class InspectPartitionTest {
   }
 
   @Test
-  void aPeekReportsTheMessagesThatTheLogHasLost() {
+  void aPeekReportsTheMessagesOfAMissingSegmentAsUnreadable() {
     start(NARROW);
     world.open("c");
     for (int n = 0; n < 100; n++) {
@@ -300,14 +300,14 @@ class InspectPartitionTest {
     TestConsumer consumer = world.subscribe("c", LONG).ready(2);
     List<Long> held =
         IntStream.range(0, 2).mapToObj(n -> MessageId.of(0, consumer.next().offset())).toList();
-    assertThat(peek(PeekState.INFLIGHT, 10).lost()).isEmpty();
+    assertThat(peek(PeekState.INFLIGHT, 10).unreadable()).isEmpty();
     for (long segment = 0; segment < 2; segment++) {
       String log = world.id.segmentPersistenceId(segment);
       world.shared.purge().purge(log).toCompletableFuture().join();
     }
     ChannelPeek peek = peek(PeekState.INFLIGHT, 10);
     assertThat(peek.entries()).isEmpty();
-    assertThat(peek.lost()).isEqualTo(held);
+    assertThat(peek.unreadable()).isEqualTo(held);
   }
 
   @Test

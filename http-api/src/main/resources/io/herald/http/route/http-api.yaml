@@ -1020,7 +1020,7 @@ schemas:
       total: int64 The number of messages in this state, regardless of the filters.
       messages: PeekedMessage[]
       lost: MessageId[] Messages in this state that cannot be found in the log.
-      unreadable?: MessageId[] Messages in this state that cannot be read from the archive at the moment.
+      unreadable?: MessageId[] Messages in this state that the archive cannot return at the moment, or whose segment is missing.
       truncated: boolean Whether a size limit shortened the page.
       next: string The `skip` value for the next page.
       more: boolean Whether more messages may follow, even if this page is empty.

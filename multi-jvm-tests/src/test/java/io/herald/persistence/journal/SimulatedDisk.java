@@ -268,6 +268,8 @@ public final class SimulatedDisk {
         () -> {
           if (Files.exists(hidden.equals(segment) ? marker : segment)) {
             Files.move(away, hidden);
+            storage.syncDirectory(segment);
+            storage.syncDirectory(segment.getParent());
           } else {
             PrivateDirectory.delete(away);
           }

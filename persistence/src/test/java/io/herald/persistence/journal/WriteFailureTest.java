@@ -230,8 +230,8 @@ final class WriteFailureTest {
       handles.create(directory.resolve("b")).close();
       assertThatIOException().isThrownBy(() -> handles.forgetAll(directory));
       assertThat(handles.openCount()).isZero();
-      handles.create(directory.resolve("a")).close();
-      handles.create(directory.resolve("b")).close();
+      handles.open(directory.resolve("a")).close();
+      handles.open(directory.resolve("b")).close();
       assertThatIOException().isThrownBy(() -> handles.create(directory.resolve("c"))); // evicts a
       assertThat(handles.openCount()).isOne();
       disk.failClose(false);
