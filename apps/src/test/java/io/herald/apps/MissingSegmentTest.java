@@ -133,6 +133,21 @@ class MissingSegmentTest {
   }
 
   @Test
+  void anOpenSegmentWithoutItsLastFileIsNotTakenForComplete() throws Exception {
+    node.publish("t", "10" + " ".repeat(BODY_BYTES));
+    node.publish("t", "11" + " ".repeat(148_400)); // fills the file, but not the segment
+    Path last = logFile(3, 4);
+    restartWithout(last);
+
+    node.publish(503, "t", "12");
+    assertThat(node.herald("topic", "skip-lost", "t", "--yes")).contains("skipped at least 0");
+
+    try (NsqConnection consumer = node.consumer("t", "c", 10)) {
+      assertThat(numbers(finish(consumer, 11))).endsWith(8, 9, 10);
+    }
+  }
+
+  @Test
   void skippingTheOpenSegmentNeedsAConfirmationAndReusesNoMessageId() throws Exception {
     List<ReceivedMessage> before;
     try (NsqConnection consumer = node.consumer("t", "other", 10)) {

@@ -138,11 +138,8 @@ public final class HistoryReader {
         isPulling = false;
         isOver = isCancelled || group.isEmpty();
         if (!isOver) {
-          EventEnvelope last = group.get().get(group.get().size() - 1);
-          rest = rest.from(last.sequenceNr() + 1);
-          if (batch(last).endOffset() >= rest.endOffset()) {
-            rest = rest.below(0); // so that a new stream does not take its emptiness for a loss
-          }
+          long next = group.get().get(group.get().size() - 1).sequenceNr() + 1;
+          rest = rest.from(next);
         }
       }
       if (isOver) {

@@ -1,5 +1,6 @@
 package io.herald.broker.history;
 
+import java.util.function.Function;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
@@ -27,6 +28,8 @@ public sealed interface ReadReply {
    * @param eventMessagesMax the maximum number of messages in any event of the segment
    * @param current the segment's latest entry in the manifest, which changes when it is archived;
    *     null once it has been deleted. Thread-safe
+   * @param onMissing reports that the store lacks the segment or a part of it, and returns the
+   *     failure of the read. Thread-safe
    */
   record Stored(
       String persistenceId,
@@ -34,7 +37,7 @@ public sealed interface ReadReply {
       long endOffset,
       long eventMessagesMax,
       Supplier<Segment> current,
-      SegmentFiles files)
+      Function<Segment, ArchiveException> onMissing)
       implements ReadReply {
 
     /** A copy that excludes the events starting at or after this offset. */
@@ -45,11 +48,11 @@ public sealed interface ReadReply {
           Math.min(endOffset, offset),
           eventMessagesMax,
           current,
-          files);
+          onMissing);
     }
 
     Stored from(long sequenceNr) {
-      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current, files);
+      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current, onMissing);
     }
 
     public boolean isArchived() {
@@ -61,15 +64,6 @@ public sealed interface ReadReply {
       Segment segment = current.get();
       return segment != null && segment.isEvicted();
     }
-  }
-
-  /** Handles a segment that is not archived, and that a read has found incomplete. Thread-safe. */
-  interface SegmentFiles {
-    /** Whether corruption or a power loss explains an early end, which readers then skip. */
-    boolean mayHaveLostItsEnd(Segment segment);
-
-    /** Reports that files are missing, and returns the failure of the read. */
-    ArchiveException missing(Segment segment);
   }
 
   /** Locates the events of a partition's segments. Thread-safe. */

@@ -23,8 +23,8 @@ import scala.PartialFunction;
  * and what an operator has declared lost. If files are missing and the archive has no copy, the
  * pass fails.
  *
- * <p>The manifest records that a segment is archived or deleted before its local copy is purged. It
- * is therefore enough to consult the manifest after the local copy has ended.
+ * <p>The manifest records that a segment is archived or deleted before its local copy is purged,
+ * except on a full disk. It is therefore enough to consult the manifest after the local copy has ended.
  */
 final class SegmentEvents {
   private final ReadReply.Stored stored;
@@ -82,7 +82,7 @@ final class SegmentEvents {
   }
 
   private Source<EventEnvelope, NotUsed> missing(Segment segment) {
-    return segment == null ? Source.empty() : Source.failed(stored.files().missing(segment));
+    return segment == null ? Source.empty() : Source.failed(stored.onMissing().apply(segment));
   }
 
   private Source<EventEnvelope, NotUsed> rest(NodeArchive archive) {
@@ -92,19 +92,23 @@ final class SegmentEvents {
     } else if (segment.isArchived()) {
       return archive.read(stored.persistenceId(), segment, nextSequenceNr, stored.current());
     }
-    boolean isSkipped =
-        !endsEarly(segment)
-            || segment.archived().loss().includesEnd()
-            || stored.files().mayHaveLostItsEnd(segment);
-    return isSkipped ? Source.empty() : missing(segment);
+    boolean mayBeEmpty =
+        nextOffset == 0 && segment.readableCount() > 0 && segment.archived().loss().events().isEmpty();
+    return mayBeEmpty ? failIfEmpty(archive) : Source.empty();
   }
 
-  /** A compacted segment has gaps in its offsets, so only its index tells what it must have. */
-  private boolean endsEarly(Segment segment) {
-    OffsetIndex index = segment.index();
-    return segment.isCompacted()
-        ? index.size() > 0 && nextSequenceNr <= index.sequenceNr(index.size() - 1)
-        : nextOffset < stored.endOffset();
+  /** A log without any event is missing, even if the store does not know that it ever had one. */
+  private Source<EventEnvelope, NotUsed> failIfEmpty(NodeArchive archive) {
+    return read(1, Long.MAX_VALUE)
+        .take(1)
+        .fold(true, (isEmpty, first) -> false)
+        .flatMapConcat(
+            isEmpty -> {
+              if (stored.isArchived()) { // and evicted, just now
+                return rest(archive);
+              }
+              return isEmpty ? missing(stored.current().get()) : Source.empty();
+            });
   }
 
   /** Reads the whole local copy, and emits what is missing from it. For a single run. */
@@ -114,7 +118,7 @@ final class SegmentEvents {
         .fold(finder, (same, event) -> same)
         .map(
             same -> {
-              if (endsEarly(segment)) {
+              if (nextOffset == 0) {
                 finder.damaged();
               }
               return finder.result();
@@ -138,7 +142,9 @@ final class SegmentEvents {
   private Source<EventEnvelope, NotUsed> remainsAfter(
       MissingEventsException gap, DamageFinder finder) {
     finder.damaged();
-    return remains(gap.toSequenceNr() + 1, finder);
+    return gap.toSequenceNr() == MissingEventsException.TO_THE_END
+        ? Source.empty()
+        : remains(gap.toSequenceNr() + 1, finder);
   }
 
   private Source<EventEnvelope, NotUsed> visit(long from, long to, DamageFinder finder) {

@@ -29,7 +29,7 @@ import java.util.stream.Collectors;
  * the actor {@link TopicPartition}.
  *
  * <p>A segment leaves the manifest's list before its data is purged. A listed segment without data
- * is therefore a fault, also after a crash; see {@link SegmentAuditor}.
+ * is therefore a fault, also after a crash; see {@link SegmentAuditor}. The exception is a full disk on which that write fails, because only the purge can make room for it.
  *
  * <p>If the topic is full, unfinished messages are dropped in three steps, each of which resumes
  * after a restart. First, the manifest records the cutoff offset, so that no channel can seek below
@@ -131,11 +131,19 @@ final class LogCleaner {
     }
     deletions++;
     log.when(
-        purgeable.thenCompose(all -> log.synced().thenApply(done -> all)),
-        (all, never) -> {
+        purgeable.thenCompose(all -> log.synced()),
+        (synced, failure) -> {
           deletions--;
-          purgeAll(all, failed -> deleted.accept(failed ? 0 : SegmentPlanner.bytes(segments)));
+          if (failure == null || isDiskFull()) {
+            purgeAll(purgeable.join(), SegmentPlanner.bytes(segments), deleted);
+          } else {
+            deleted.accept(0); // the next plan has the obsolete segments again
+          }
         });
+  }
+
+  private boolean isDiskFull() {
+    return shared.reserve().refusal(log.key) != null;
   }
 
   /** The segments that the manifest no longer lists, and whose data may still exist. */
@@ -154,18 +162,18 @@ final class LogCleaner {
           purgeable.complete(obsolete());
         },
         () -> {
-          if (shared.reserve().refusal(log.key) != null) {
+          if (isDiskFull()) {
             purgeable.complete(listed);
           }
           unlist(listed, purgeable);
         });
   }
 
-  private void purgeAll(List<Segment> segments, Consumer<Boolean> hasFailed) {
+  private void purgeAll(List<Segment> segments, long bytes, LongConsumer deleted) {
     log.when(
         CompletableFuture.allOf(
             segments.stream().map(this::delete).toArray(CompletableFuture<?>[]::new)),
-        (done, failure) -> hasFailed.accept(failure != null));
+        (done, failure) -> deleted.accept(failure == null ? bytes : 0));
   }
 
   /**

@@ -171,9 +171,10 @@ final class PartitionLog {
    */
   private boolean isOpenSegmentOurs;
 
-  /** Whether the files of the open segment are gone. Nothing is written until that is resolved. */
+  /** Whether files of the open segment are gone. Nothing is written until that is resolved. */
   private boolean isOpenSegmentMissing;
 
+  private boolean lackedFilesBeforeRecovery;
   private boolean isResuming; // from a passivation, until the segment is recovered
   private int pendingStages;
   private int recoveryRetries;
@@ -338,6 +339,7 @@ final class PartitionLog {
   }
 
   private void startSegmentActor() {
+    lackedFilesBeforeRecovery = lacksFiles();
     segmentActor =
         context.spawnAnonymous(
             LogSegment.create(segmentId, shared.plugins(), context.getSelf()),
@@ -370,9 +372,16 @@ final class PartitionLog {
         BACKOFF.delay(recoveryRetries++), context.getSelf(), new TopicPartition.Resumed(recover));
   }
 
-  /** Whether the open segment, which has just been recovered, has had messages and has no files. */
+  /**
+   * Whether the recovery that has just ended may have missed files of the open segment. Files that
+   * were put back during it count only for the next one.
+   */
   boolean findsOpenSegmentMissing() {
-    return writer != null && segmentId != null && writer.isMissing(segmentId) && !isRestoring();
+    return (lackedFilesBeforeRecovery || lacksFiles()) && !isRestoring();
+  }
+
+  private boolean lacksFiles() {
+    return writer != null && segmentId != null && writer.lacksFiles(segmentId);
   }
 
   /** Raises the tail before the first recovery; see {@link SegmentAuditor#findKnownEnd}. */
@@ -423,11 +432,6 @@ final class PartitionLog {
     return isOpenSegmentMissing;
   }
 
-  /** Whether the open segment has a known end, and {@link #declareLost} can seal it there. */
-  boolean canSkipOpenSegment() {
-    return writer != null && !isOpenSegmentMissing;
-  }
-
   /**
    * Stores that messages are lost. If some are in the open segment, that is sealed first.
    *
@@ -469,13 +473,13 @@ final class PartitionLog {
   }
 
   /**
-   * Completes when the manifest's events so far survive a power loss, or cannot be synced. A shared
-   * store keeps the order of all changes by itself.
+   * Completes when the manifest's events so far survive a power loss. A shared store keeps the order
+   * of all changes by itself.
    */
   CompletableFuture<Done> synced() {
     return writer == null || isShared
         ? CompletableFuture.completedFuture(Done.getInstance())
-        : writer.sync().exceptionally(unhealthy -> Done.getInstance());
+        : writer.sync();
   }
 
   /**
@@ -593,7 +597,7 @@ final class PartitionLog {
                 .toList());
   }
 
-  Segment closedNow(Segment open) {
+  private Segment closedNow(Segment open) {
     return new Segment(
         open.number(), open.baseOffset(), tail, segmentState.bytes(), 0, segmentState.index());
   }
@@ -988,7 +992,7 @@ final class PartitionLog {
         segment.endOffset(),
         segment.eventMessagesMax(),
         () -> current(segment),
-        auditor);
+        auditor::missing);
   }
 
   /** A segment's latest entry in the manifest; null if it is deleted or replaced. Thread-safe. */

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * until the files are put back, or until {@code herald topic skip-lost} skips them. {@link
  * ObjectAuditor} does the same for archived segments. Part of the actor {@link TopicPartition}.
  */
-final class SegmentAuditor implements ReadReply.SegmentFiles {
+final class SegmentAuditor {
   private static final Logger LOG = LoggerFactory.getLogger(SegmentAuditor.class);
 
   private final PartitionLog log;
@@ -45,14 +45,8 @@ final class SegmentAuditor implements ReadReply.SegmentFiles {
     this.log = log;
   }
 
-  @Override
-  public boolean mayHaveLostItsEnd(Segment segment) {
-    String id = log.id.segmentPersistenceId(segment.number());
-    return log.shared.eventWriter().filter(store -> store.mayHaveLostItsEnd(id)).isPresent();
-  }
-
-  @Override
-  public ArchiveException missing(Segment segment) {
+  /** Reports that a read has found files missing, and returns its failure. Thread-safe. */
+  ArchiveException missing(Segment segment) {
     String id = log.id.segmentPersistenceId(segment.number());
     log.shared.eventWriter().ifPresent(store -> store.reopen(id));
     suspects.add(segment.number());
@@ -65,17 +59,17 @@ final class SegmentAuditor implements ReadReply.SegmentFiles {
 
   /** Says which messages are missing, and what the operator can do. */
   String describe(Segment segment) {
-    return ("messages from offset %d on are missing from the store, in %s. Move its files back, or"
-            + " give up on them with: herald topic skip-lost %s")
+    return ("%s, which starts at offset %d, is missing from the store, or a part of it is. Put it"
+            + " back, or give up on its messages with: herald topic skip-lost %s")
         .formatted(
-            segment.baseOffset(), log.id.segmentPersistenceId(segment.number()), log.id.topic());
+            log.id.segmentPersistenceId(segment.number()), segment.baseOffset(), log.id.topic());
   }
 
   private synchronized void report(String problem) {
     Incident.DISK_DAMAGE.report();
     lines = lines == null ? new LogLimit(Duration.ofMinutes(1)) : lines;
     if (lines.allows(NodeClock.monotonicNanos())) {
-      LOG.error("partition {}: {}. Channels that need these messages wait", log.id, problem);
+      LOG.error("partition {}: {}. Channels that need them wait", log.id, problem);
     }
   }
 
@@ -84,21 +78,26 @@ final class SegmentAuditor implements ReadReply.SegmentFiles {
    * limit allows. Fails if the store cannot be read, because an error is not absence.
    */
   CompletionStage<List<MissingSegment>> audit(HistoryReader history, Duration limit) {
-    long openNumber = log.manifest().nextSegment() - 1;
     List<Segment> segments =
         log.extent().segments().stream()
-            .filter(each -> !each.isArchived() && each.readableCount() > 0)
-            .filter(each -> each.number() != openNumber || log.canSkipOpenSegment())
+            .filter(each -> isOpen(each) ? mayCheckOpen(each) : !each.isArchived() && each.readableCount() > 0)
             .sorted(Comparator.comparing(each -> !suspects.contains(each.number())))
             .toList();
     suspects.retainAll(Set.copyOf(segments.stream().map(Segment::number).toList()));
     var audit = new Audit(history, segments.iterator(), limit);
-    if (log.isOpenSegmentMissing()) {
-      Segment open = log.closedNow(log.manifest().openSegment());
-      audit.found.add(new MissingSegment(open, new Damage(Loss.of(open), 0), true));
-    }
     audit.checkNext();
     return audit.result;
+  }
+
+  private boolean isOpen(Segment segment) {
+    Segment open = log.manifest().openSegment();
+    return open != null && open.number() == segment.number();
+  }
+
+  /** With Cassandra, an actor writes the open segment, so it cannot be sealed on request. */
+  private boolean mayCheckOpen(Segment open) {
+    return log.isOpenSegmentMissing()
+        || (log.shared.eventWriter().isPresent() && open.readableCount() > 0);
   }
 
   private final class Audit {
@@ -134,7 +133,9 @@ final class SegmentAuditor implements ReadReply.SegmentFiles {
 
     private void checked(Segment segment, Damage damage) {
       Segment current = log.current(segment); // it may have been evicted or deleted meanwhile
-      if (current == null
+      if (isOpen(segment) && log.isOpenSegmentMissing()) {
+        found.add(new MissingSegment(segment, damage, true));
+      } else if (current == null
           || current.isArchived()
           || damage.loss().offsets().without(current.archived().loss().offsets()).isEmpty()) {
         suspects.remove(segment.number());

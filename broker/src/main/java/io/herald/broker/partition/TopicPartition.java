@@ -162,6 +162,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   /** How often a write that waits for compression or uploads is retried. */
   private static final Duration ROOM_RETRY = Duration.ofMillis(50);
 
+  /** How long skip-lost waits for a moment in which the open segment can be sealed. */
+  private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
+
   private static final Duration DEDUP_RETRY_DELAY = Duration.ofMillis(20);
 
   private final TimerScheduler<Command> timers;
@@ -906,16 +909,27 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done) {
+      declareLost(losses, done, NodeClock.monotonicMillis() + SEAL_WAIT.toMillis());
+    }
+
+    private void declareLost(
+        List<MessagesLost> losses, Consumer<StatusReply<Done>> done, long untilMillis) {
       Runnable stored =
           () -> {
             log.tiering().objects().checker.report();
             getContext().getSelf().tell(new Resumed(() -> done.accept(StatusReply.ack())));
           };
       Runnable failed = () -> done.accept(StatusReply.error("the manifest cannot be written"));
-      if (!log.declareLost(losses, stored, failed)) {
+      boolean isActive = phase == Phase.ACTIVE;
+      if (isActive && log.declareLost(losses, stored, failed)) {
+        return;
+      } else if (isActive && NodeClock.monotonicMillis() < untilMillis) {
+        Runnable again = () -> declareLost(losses, done, untilMillis);
+        getContext().scheduleOnce(ROOM_RETRY, getContext().getSelf(), new Resumed(again));
+      } else {
         done.accept(
             StatusReply.error(
-                new BrokerException(Reason.NOT_AVAILABLE, "the open segment is busy; try again")));
+                new BrokerException(Reason.NOT_AVAILABLE, "the partition is busy; try again")));
       }
     }
 

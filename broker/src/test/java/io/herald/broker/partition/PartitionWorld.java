@@ -600,13 +600,8 @@ public final class PartitionWorld implements AutoCloseable {
     }
 
     @Override
-    public boolean isMissing(String persistenceId) {
-      return store.isMissing(persistenceId);
-    }
-
-    @Override
-    public boolean mayHaveLostItsEnd(String persistenceId) {
-      return store.mayHaveLostItsEnd(persistenceId);
+    public boolean lacksFiles(String persistenceId) {
+      return store.lacksFiles(persistenceId);
     }
 
     @Override

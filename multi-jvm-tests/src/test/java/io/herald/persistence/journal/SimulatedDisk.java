@@ -257,16 +257,18 @@ public final class SimulatedDisk {
     }
     Path segment = segments.get(number % segments.size());
     List<Long> logFiles = LogFile.firstSequenceNrs(segment);
-    // Never the last file: an open segment would look complete without it.
     Path hidden =
         isOneFile && logFiles.size() > 1
-            ? segment.resolve(LogFile.name(logFiles.get(number % (logFiles.size() - 1))))
+            ? segment.resolve(LogFile.name(logFiles.get(number % logFiles.size())))
             : segment;
+    Path markers = root.resolve("snapshots").resolve(segment.getFileName());
+    if (FileStatus.listIfExists(markers).stream().filter(each -> each.toString().endsWith(".exists")).count() < Math.max(1, logFiles.size())) {
+      return Optional.empty(); // a power cut or an injected failure has cost a marker
+    }
     Path away = Files.move(hidden, parent.resolve("hidden"));
-    Path marker = root.resolve("snapshots").resolve(segment.getFileName());
     return Optional.of(
         () -> {
-          if (Files.exists(hidden.equals(segment) ? marker : segment)) {
+          if (Files.exists(markers)) {
             Files.move(away, hidden);
             storage.syncDirectory(segment);
             storage.syncDirectory(segment.getParent());

@@ -299,62 +299,25 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return damaged.isAccepted(persistenceId);
   }
 
-  /** See {@link EventWriter#isMissing}. */
-  boolean isMissing(String persistenceId) {
-    return openLog(persistenceId).filter(EventLog::isMissing).isPresent();
-  }
-
-  /** See {@link EventWriter#mayHaveLostItsEnd}. */
-  boolean mayHaveLostItsEnd(String persistenceId) {
-    boolean mayBeUnsynced =
-        durability == Durability.PROCESS
-            && replication.isEmpty()
-            && !context.before().clean().contains(persistenceId);
-    return highestSequenceNr(slots.get(persistenceId)) > 0
-        && (mayBeUnsynced
-            || repairReports().stream()
-                .anyMatch(
-                    each -> each.isCorruption() && each.persistenceId().equals(persistenceId)));
+  /** See {@link EventWriter#lacksFiles}. */
+  boolean lacksFiles(String persistenceId) {
+    LogSlot slot = slots.get(persistenceId);
+    return slot != null && slot.isOpen() && slot.opening().join().lacksFiles();
   }
 
   /** See {@link EventWriter#reopen}. */
   void reopen(String persistenceId) {
     LogSlot slot = slots.get(persistenceId);
     if (slot != null && slot.isOpen()) {
-      inBackground(
-          () -> {
-            if (slot.opening().join().hasNewFiles()) {
-              retire(persistenceId, slot);
-            }
-          });
+      var unused = // the next call retries a failure
+          async(
+              () -> {
+                if (slot.opening().join().hasNewFiles()) {
+                  retire(persistenceId, slot);
+                }
+                return null;
+              });
     }
-  }
-
-  /**
-   * Gives a log that has just been written a {@link LogMarker}, in the background. A replica needs
-   * none, because its Raft state lists its logs.
-   */
-  void mark(String persistenceId) {
-    if (replication.isEmpty()) {
-      openLog(persistenceId).ifPresent(written -> inBackground(written::mark));
-    }
-  }
-
-  private void inBackground(EventLog.FileTask optional) {
-    executor.execute(
-        () -> {
-          try {
-            optional.run();
-          } catch (IOException e) {
-            log.debug("An optional task of the store has failed", e);
-          }
-        });
-  }
-
-  private Optional<EventLog> openLog(String persistenceId) {
-    return Optional.ofNullable(slots.get(persistenceId))
-        .filter(LogSlot::isOpen)
-        .map(slot -> slot.opening().join());
   }
 
   /** A blocking operation. */

@@ -51,8 +51,8 @@ final class EventLog {
   private volatile View view;
   private volatile boolean directoryDurable;
   private volatile long journalVersion; // one that has this directory
-  private volatile boolean closed; // purged, or never written to
-  private volatile boolean isMissing; // when it was recovered
+  private volatile boolean closed; // purged, or to be recovered again before its next use
+  private volatile List<Long> missingFiles = List.of();
   private volatile Size listed; // see hasNewFiles
   private volatile boolean isReplaced; // by a copy from another node
 
@@ -656,6 +656,7 @@ final class EventLog {
     if (isClosed()) {
       return;
     }
+    addMarker(file);
     LogFile.SparseIndex index = file.index();
     if (isSealed || index.hasUnflushed(end)) {
       index.flush(context.storage(), file.indexPath(), end);
@@ -685,6 +686,19 @@ final class EventLog {
     view = new View(visible, mark.end(), mark.sequenceNr(), old.deletedTo());
     context.monitor().succeeded();
     context.compressor().written(persistenceId, !old.isLast(mark.file()));
+    addMarker(mark.file());
+  }
+
+  /** Creates a file's {@link LogMarker} if it is due. The next write or fsync retries a failure. */
+  private synchronized void addMarker(LogFile file) {
+    if (file.needsMarker() && file.isNameDurable() && !closed && view.files().contains(file)) {
+      try {
+        LogMarker.create(context, persistenceId, file);
+        file.markerCreated();
+      } catch (IOException e) {
+        LOG.debug("Cannot create the marker of {}", file.path(), e);
+      }
+    }
   }
 
   boolean isClosed() {
@@ -720,13 +734,19 @@ final class EventLog {
     context.damaged().check(persistenceId);
   }
 
-  /** Whether this log has had events, and all its files are gone although it was not purged. */
-  boolean isMissing() {
-    return isMissing && view.highestSequenceNr() == 0;
+  /** Whether the recovery has missed a file that has a {@link LogMarker}. */
+  boolean lacksFiles() {
+    return !missingFiles.isEmpty();
   }
 
-  void markMissing() {
-    isMissing = true;
+  /** Whether a missing file follows all those that the recovery has found. */
+  boolean lacksItsEnd() {
+    return missingFiles.stream().anyMatch(first -> first > view.highestSequenceNr());
+  }
+
+  /** Sets the first sequence numbers of the missing files. */
+  void missingFiles(List<Long> firstSequenceNrs) {
+    missingFiles = firstSequenceNrs;
   }
 
   /**
@@ -780,19 +800,6 @@ final class EventLog {
   long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
     synchronized (deletion) {
       return purged ? 0 : task.run();
-    }
-  }
-
-  /** Fsyncs the first events, and then records that this log must exist; see {@link LogMarker}. */
-  void mark() throws IOException {
-    synchronized (deletion) {
-      List<LogFile> written = view.files();
-      if (!purged && !written.isEmpty()) {
-        if (!written.get(0).isNameDurable()) {
-          notingDamage(() -> force(written.get(0)));
-        }
-        LogMarker.create(context, persistenceId);
-      }
     }
   }
 

@@ -43,16 +43,10 @@ public interface EventWriter {
   boolean hasSkippedEvents(String persistenceId);
 
   /**
-   * Whether the log that was last recovered has had events, and all its files are gone. Otherwise,
-   * a log without events was never written.
+   * Whether files of a segment were missing when it was last recovered. If so, it may have had more
+   * events than the recovery has found.
    */
-  boolean isMissing(String persistenceId);
-
-  /**
-   * Whether corruption or a power loss can explain why a log that has just been read ends early. If
-   * not, its last file is missing.
-   */
-  boolean mayHaveLostItsEnd(String persistenceId);
+  boolean lacksFiles(String persistenceId);
 
   /**
    * Checks in the background whether missing files of a log have been put back. If so, later reads
@@ -74,12 +68,8 @@ public interface EventWriter {
       @Override
       public CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event) {
         List<LogRecord> records = List.of(record(sequenceNr, event));
-        CompletableFuture<Done> written =
-            store.write(new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
-        if (sequenceNr == 1) {
-          var unused = written.thenRun(() -> store.mark(persistenceId));
-        }
-        return written;
+        return store.write(
+            new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
       }
 
       @Override
@@ -105,13 +95,8 @@ public interface EventWriter {
       }
 
       @Override
-      public boolean isMissing(String persistenceId) {
-        return store.isMissing(persistenceId);
-      }
-
-      @Override
-      public boolean mayHaveLostItsEnd(String persistenceId) {
-        return store.mayHaveLostItsEnd(persistenceId);
+      public boolean lacksFiles(String persistenceId) {
+        return store.lacksFiles(persistenceId);
       }
 
       @Override

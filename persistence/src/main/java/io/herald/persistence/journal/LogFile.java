@@ -46,6 +46,7 @@ final class LogFile {
   private int truncations;
   private boolean created;
   private boolean sealed;
+  private boolean needsMarker;
   // Written by the thread that fsyncs the file.
   private volatile boolean nameDurable;
   private volatile boolean mustBeRewritten;
@@ -55,6 +56,7 @@ final class LogFile {
   LogFile(String persistenceId, Path directory, long firstSequenceNr, int indexIntervalBytes) {
     this.path = directory.resolve(name(firstSequenceNr));
     this.firstSequenceNr = firstSequenceNr;
+    this.needsMarker = LogMarker.isUsedBy(persistenceId);
     this.salt = salt(persistenceId, firstSequenceNr);
     this.index = new SparseIndex(indexIntervalBytes, salt);
   }
@@ -268,6 +270,15 @@ final class LogFile {
 
   void markNameDurable() {
     nameDurable = true;
+  }
+
+  /** Whether it may still lack its {@link LogMarker}. */
+  boolean needsMarker() {
+    return needsMarker;
+  }
+
+  void markerCreated() {
+    needsMarker = false;
   }
 
   /** True once the file accepts no more appends. */

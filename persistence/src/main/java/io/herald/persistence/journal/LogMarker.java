@@ -2,27 +2,55 @@ package io.herald.persistence.journal;
 
 import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 
 /**
- * Tells a log whose files are missing from one that was never written, also after a crash. The
- * marker is the log's snapshot directory, which may be empty, and which a purge removes first.
+ * An empty file that says that a file of a segment must exist. Without it, a missing last file would
+ * look like the end of the log, and a missing directory like a log that was never written.
+ *
+ * <p>Markers are in the log's snapshot directory, which a purge removes first. They are not fsynced:
+ * the file system stores them within seconds, and a lost marker only weakens the check.
  */
 final class LogMarker {
+  private static final String SUFFIX = ".exists";
+
   private LogMarker() {}
 
-  /** Not fsynced: the file system stores it within seconds. */
-  static void create(EventLog.Context context, String persistenceId) throws IOException {
-    if (!exists(context, persistenceId)) {
-      LogDirectories.create(context.storage(), path(context, persistenceId), persistenceId);
+  /** Only segments have markers. The other logs delete their old files. */
+  static boolean isUsedBy(String persistenceId) {
+    return persistenceId.startsWith("segment|");
+  }
+
+  /** Marks a file whose name is durable, and whose first events can no longer be rolled back. */
+  static void create(EventLog.Context context, String persistenceId, LogFile file)
+      throws IOException {
+    Path directory = directory(context, persistenceId);
+    Path marker = LogFile.sibling(directory.resolve(file.path().getFileName()), SUFFIX);
+    if (!FileStatus.exists(marker)) {
+      if (!FileStatus.exists(directory)) {
+        LogDirectories.create(context.storage(), directory, persistenceId);
+      }
+      Files.createFile(marker);
     }
   }
 
-  static boolean exists(EventLog.Context context, String persistenceId) throws IOException {
-    return FileStatus.exists(path(context, persistenceId));
+  /** The first sequence number of each marked file, in ascending order. */
+  static List<Long> markedFiles(EventLog.Context context, String persistenceId) throws IOException {
+    if (!isUsedBy(persistenceId)) {
+      return List.of();
+    }
+    return FileStatus.listIfExists(directory(context, persistenceId)).stream()
+        .map(path -> path.getFileName().toString())
+        .filter(name -> name.endsWith(SUFFIX))
+        .map(name -> LogFile.firstSequenceNrOf(Path.of(name.replace(SUFFIX, LogFile.SUFFIX))))
+        .flatMap(Optional::stream)
+        .toList();
   }
 
-  private static Path path(EventLog.Context context, String persistenceId) {
+  private static Path directory(EventLog.Context context, String persistenceId) {
     return context.data().snapshots().resolve(EscapedName.of(persistenceId));
   }
 }

@@ -68,7 +68,12 @@ final class LogReader {
   private boolean readChunk(Sink sink) throws IOException {
     EventLog.View view = log.view();
     nextSequenceNr = Math.max(nextSequenceNr, view.deletedTo() + 1);
-    if (isDone() || nextSequenceNr > view.highestSequenceNr() || view.files().isEmpty()) {
+    if (isDone()) {
+      return false;
+    } else if (nextSequenceNr > view.highestSequenceNr() || view.files().isEmpty()) {
+      if (failsAtItsEnd()) {
+        throw missing(MissingEventsException.TO_THE_END);
+      }
       return false;
     }
     try {
@@ -80,7 +85,7 @@ final class LogReader {
       }
     } catch (NoSuchFileException e) {
       // Deleted while it was being read: continue with the remaining files.
-      if (log.isClosed()) {
+      if (log.isClosed() && !failsAtMissingFiles) {
         done = true;
         return false;
       }
@@ -97,6 +102,10 @@ final class LogReader {
       throw e;
     }
     throw missing(missingTo);
+  }
+
+  private boolean failsAtItsEnd() {
+    return failsAtMissingFiles && log.lacksItsEnd();
   }
 
   private MissingEventsException missing(long to) {
@@ -185,7 +194,10 @@ final class LogReader {
         return !isDone();
       }
       if (isNewest) {
-        return false;
+        if (failsAtItsEnd()) { // with the next call, after the caller has taken this chunk
+          nextSequenceNr = Math.max(nextSequenceNr, view.highestSequenceNr() + 1);
+        }
+        return failsAtItsEnd();
       }
     }
     return moveOn(view.after(file));

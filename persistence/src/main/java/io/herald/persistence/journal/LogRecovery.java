@@ -59,16 +59,22 @@ record LogRecovery(
     }
     var view = new EventLog.View(List.copyOf(files), end, highest, deletedTo);
     var log = new EventLog(context, persistenceId, directory, view);
-    if (highest == 0 && expected > 0) {
-      LogMarker.create(context, persistenceId); // a crash would forget what was expected
-    }
-    if (highest == 0 && LogMarker.exists(context, persistenceId)) {
-      log.markMissing();
-    }
+    noteMissingFiles(log, files);
     if (!wasClosedCleanly) {
       makeDurable(log, files);
     }
     return log;
+  }
+
+  /** Reports only a missing end, because the names of the files reveal the other gaps. */
+  private void noteMissingFiles(EventLog log, List<LogFile> files) throws IOException {
+    List<Long> missing = new ArrayList<>(LogMarker.markedFiles(context, persistenceId));
+    missing.removeAll(files.stream().map(LogFile::firstSequenceNr).toList());
+    log.missingFiles(List.copyOf(missing));
+    if (log.lacksItsEnd()) {
+      long highest = log.view().highestSequenceNr();
+      context.repairs().add(RepairReport.missingFile(persistenceId, directory, highest, 0));
+    }
   }
 
   /** While the whole journal is moved away or unmounted, nothing is known about a log. */

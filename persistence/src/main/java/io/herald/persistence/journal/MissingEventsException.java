@@ -6,12 +6,14 @@ import java.io.IOException;
 public final class MissingEventsException extends IOException {
   private static final long serialVersionUID = 1L;
 
+  /** The value of {@link #toSequenceNr} if the last file is missing. */
+  public static final long TO_THE_END = Long.MAX_VALUE;
+
   private final long fromSequenceNr;
   private final long toSequenceNr;
 
   MissingEventsException(String persistenceId, long fromSequenceNr, long toSequenceNr) {
-    super(
-        "no file has events %d to %d of %s".formatted(fromSequenceNr, toSequenceNr, persistenceId));
+    super("no file has event " + fromSequenceNr + " of " + persistenceId);
     this.fromSequenceNr = fromSequenceNr;
     this.toSequenceNr = toSequenceNr;
   }

@@ -81,11 +81,6 @@ public record RepairReport(
     return new RepairReport(Kind.CORRUPT_DELETION_MARK, persistenceId, mark, 0, 0, 0, 0);
   }
 
-  /** Whether records were found and could not be read, as opposed to being absent. */
-  boolean isCorruption() {
-    return kind == Kind.TORN_TAIL || kind == Kind.CORRUPT_RECORD;
-  }
-
   @Override
   public String toString() {
     if (kind == Kind.MISSING_FILE) {

@@ -232,7 +232,6 @@ final class EmbeddedStoreTest {
       store.store().snapshots().save("p", RawStore.record(5, 0, new byte[9]), 1);
     }
     // The state after a crash in the middle: intent written, one of two directories moved.
-    Files.delete(directory.resolve("clean"));
     Path entry = Files.createDirectories(directory.resolve("trash/1"));
     Files.writeString(entry.resolve("purge"), "p\n");
     Files.move(directory.resolve("journal/p"), entry.resolve("journal"));

@@ -1,5 +1,7 @@
 package io.herald.tools.source;
 
+import java.util.zip.ZipException;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -72,7 +74,7 @@ record Fingerprint(Range head, Range tail) {
     long length;
     try (InputStream in = FileText.open(file.path())) {
       length = in.transferTo(OutputStream.nullOutputStream());
-    } catch (IOException incomplete) {
+    } catch (EOFException | ZipException incomplete) {
       return NONE;
     }
     return of(FileText.of(file), length);

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import java.util.TreeMap;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.ByteThrottle;
@@ -468,9 +469,17 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         identity.map());
   }
 
-  /** Whether a log is intact and reaches {@code highest}, once {@code index} is applied. */
+  /**
+   * Whether a log is intact and reaches {@code highest}, once {@code index} is applied.
+   *
+   * @throws IOException if it is longer but counts as damaged, which a single read error can cause.
+   *     The longest replica must be the first to fall back on what it has
+   */
   boolean hasLog(String id, long highest, long index) throws IOException {
     var unused = appliedTo(index);
+    if (store.damaged().getOrDefault(id, 0L) > highest) {
+      throw new IOException("its replica is longer, and is waiting for a repair too");
+    }
     return highest(id) >= highest;
   }
 
@@ -783,7 +792,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     applied().join(); // a deletion may still be in progress
     reportDamage();
-    for (Map.Entry<String, Long> log : damaged().entrySet()) {
+    // All replicas use the same order, so that no two wait for each other; see hasLog.
+    for (Map.Entry<String, Long> log : new TreeMap<>(damaged()).entrySet()) {
       synchronized (order) { // keeps the copy consistent; later changes are applied on top
         applying.join();
         if (isCopying
