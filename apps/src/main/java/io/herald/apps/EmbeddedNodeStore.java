@@ -1,5 +1,8 @@
 package io.herald.apps;
 
+import java.nio.file.Path;
+import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.archive.ArchiveOwner;
 import akka.Done;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
@@ -67,7 +70,14 @@ final class EmbeddedNodeStore implements NodeStore {
       EmbeddedStore store,
       Leadership leadership,
       Optional<Replicas> replicas) {
-    long restoredMillis = RestoreMark.millis(store.dataDirectory().path());
+    Path directory = store.dataDirectory().path();
+    long restoredMillis = RestoreMark.millis(directory);
+    // A cluster's ID exists without an archive, so its copies must be noticed before it gets one.
+    Optional<SegmentArchive> archive =
+        replicas.isPresent()
+            ? ObjectArchive.open(
+                system, settings.archive(), ArchiveOwner.open(directory, replicas.get()::markCopied))
+            : ObjectArchive.open(system, settings.archive());
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),
@@ -84,7 +94,7 @@ final class EmbeddedNodeStore implements NodeStore {
               ? replicas.flatMap(Replicas::unavailableReason)
               : replicas.flatMap(Replicas::stopReason).or(() -> Optional.of(health.reason()));
         },
-        ObjectArchive.open(system, settings.archive()));
+        archive);
   }
 
   @Override

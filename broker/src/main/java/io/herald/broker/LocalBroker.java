@@ -72,7 +72,6 @@ import io.herald.cluster.runtime.RandomName;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.persistence.archive.SegmentArchive;
-import io.herald.persistence.archive.StoreId;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerArchives;
@@ -238,17 +237,19 @@ public final class LocalBroker implements Broker {
   }
 
   private NodeArchive nodeArchive(SegmentArchive objects) {
-    Supplier<String> storeId;
-    if (store.parts().isPresent()) { // a node knows its cluster before it runs any partition
-      storeId = () -> store.parts().orElseThrow().clusterId().orElseThrow();
-    } else {
-      String own = StoreId.ofNode(settings.node().dataPath());
-      storeId = () -> own;
-    }
-    LongSupplier owner = () -> ObjectKeys.owner(storeId.get(), store.restoredMillis().getAsLong());
     PeerArchives peers = store.parts().map(RaftGroups::peerArchives).orElse(PeerArchives.NONE);
     return new NodeArchive(
-        objects, owner, peers, Materializer.matFromSystem(system), stats.archive());
+        objects, () -> owner(objects), peers, Materializer.matFromSystem(system), stats.archive());
+  }
+
+  /** A node knows its cluster before it runs any partition. */
+  private long owner(SegmentArchive objects) {
+    long restoredMillis = store.restoredMillis().getAsLong();
+    RaftGroups cluster = store.parts().orElse(null);
+    return cluster == null
+        ? ObjectKeys.owner(objects.directoryId(), restoredMillis)
+        : ObjectKeys.owner(
+            cluster.clusterId().orElseThrow(), Math.max(restoredMillis, cluster.copiedMillis()));
   }
 
   /** Sweeps periodically. After a failure, the tombstones remain for the next sweep. */

@@ -207,7 +207,7 @@ class ModuleRulesTest {
           .and(
               not(
                   nameMatching(
-                      ".*\\.(LoopGroup|LoopWatchdog|DebugRoutes|S3Store|DirectoryStore|StoreId)(\\$.*)?")));
+                      ".*\\.(LoopGroup|LoopWatchdog|DebugRoutes|S3Store|DirectoryStore)(\\$.*)?")));
 
   /** The members of the JDK and of Herald that bypass NodeClock, NodeRuntime or the seed. */
   private static final String NONDETERMINISTIC =

@@ -1,5 +1,7 @@
 package io.herald.broker.archive;
 
+import io.herald.persistence.archive.SegmentArchive.Uploaded;
+import java.util.function.Function;
 import akka.Done;
 import akka.NotUsed;
 import akka.actor.Cancellable;
@@ -150,7 +152,7 @@ public final class NodeArchive {
     return objects != null;
   }
 
-  /** The owner of the objects that this node uploads and may delete. */
+  /** The owner of the objects that this node uploads and may delete. It can change at any time. */
   public long owner() {
     return owner.getAsLong();
   }
@@ -360,39 +362,35 @@ public final class NodeArchive {
    * Uploads and verifies a sealed segment. The caller passes a failure to {@link #uploadFailed}.
    */
   public CompletionStage<ArchivedCopy> upload(PartitionId id, Segment segment, long attempt) {
-    long own = owner();
-    String key = ObjectKeys.of(id, segment.baseOffset(), own, attempt);
     String log = id.segmentPersistenceId(segment.number());
-    return writableId()
-        .thenCompose(
-            archiveId ->
-                objects
-                    .upload(log, segment, key)
-                    .thenApply(
-                        uploaded ->
-                            uploaded(
-                                new ArchivedCopy(
-                                    own, attempt, uploaded.bytes(), false, archiveId))));
+    return write(
+        id, segment, attempt, key -> objects.upload(log, segment, key).thenApply(Uploaded::bytes));
   }
 
   /** Copies another owner's object to this owner. One copy runs at a time, so uploads continue. */
   public synchronized CompletionStage<ArchivedCopy> copy(
       PartitionId id, Segment segment, long attempt) {
-    long own = owner();
     long bytes = segment.archived().bytes();
-    String key = ObjectKeys.of(id, segment.baseOffset(), own, attempt);
+    Function<String, CompletionStage<Long>> copy =
+        key -> objects.copy(ObjectKeys.of(id, segment), bytes, key).thenApply(done -> bytes);
     CompletableFuture<ArchivedCopy> copied =
-        lastCopy
-            .thenComposeAsync(any -> writableId(), materializer.executionContext())
-            .thenCompose(
-                archiveId ->
-                    objects
-                        .copy(ObjectKeys.of(id, segment), bytes, key)
-                        .thenApply(
-                            done ->
-                                uploaded(new ArchivedCopy(own, attempt, bytes, false, archiveId))));
+        lastCopy.thenComposeAsync(
+            any -> write(id, segment, attempt, copy), materializer.executionContext());
     lastCopy = copied.exceptionally(failure -> null);
     return copied;
+  }
+
+  /** Chooses the key after the first probe, which may change the owner. */
+  private CompletionStage<ArchivedCopy> write(
+      PartitionId id, Segment segment, long attempt, Function<String, CompletionStage<Long>> put) {
+    return writableId()
+        .thenCompose(
+            archiveId -> {
+              long own = owner();
+              return put.apply(ObjectKeys.of(id, segment.baseOffset(), own, attempt))
+                  .thenApply(
+                      bytes -> uploaded(new ArchivedCopy(own, attempt, bytes, false, archiveId)));
+            });
   }
 
   private ArchivedCopy uploaded(ArchivedCopy copy) {
@@ -524,16 +522,23 @@ public final class NodeArchive {
     }
   }
 
-  /** Deletes objects that no manifest refers to. The objects of other owners are left alone. */
+  /** Whether Herald has written an object for this owner. */
+  public boolean isOwn(PartitionId id, String key) {
+    return key.startsWith(ObjectKeys.prefix(owner(), id)) && ObjectKeys.baseOffset(key) >= 0;
+  }
+
+  /**
+   * Deletes objects that no manifest refers to, once the owner is confirmed. Other objects than its
+   * own are left alone.
+   */
   public CompletionStage<Done> delete(PartitionId id, List<String> obsolete) {
-    String prefix = ObjectKeys.prefix(owner(), id);
-    return cleanUp(
-        id,
+    Supplier<CompletionStage<Done>> step =
         () ->
             Source.from(obsolete)
-                .filter(key -> key.startsWith(prefix))
+                .filter(key -> isOwn(id, key))
                 .mapAsyncUnordered(CONCURRENT_DELETES, objects::delete)
-                .runForeach(done -> deletes.succeeded(), materializer));
+                .runForeach(done -> deletes.succeeded(), materializer);
+    return objects.whenConfirmed().thenCompose(confirmed -> cleanUp(id, step));
   }
 
   /** Runs one cleanup at a time, so that many partitions leave connections for reads. */

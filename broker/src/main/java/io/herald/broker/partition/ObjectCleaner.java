@@ -37,15 +37,15 @@ final class ObjectCleaner {
   private final ObjectCopier copier;
   private final PartitionLog log;
   private final NodeArchive archive;
-  private final Collection<String> uploading;
+  private final Collection<Long> uploading;
   private final List<String> obsolete = new ArrayList<>();
   private long nextSweepMillis = Long.MIN_VALUE; // monotonic
   private int sweptArchiveId;
   private boolean isDeleting;
   private boolean isSweeping;
 
-  /** Creates a cleaner; {@code uploading} is a live view of the keys that may yet be recorded. */
-  ObjectCleaner(PartitionLog log, Collection<String> uploading) {
+  /** Creates a cleaner; {@code uploading} is a live view of the attempts that may yet be recorded. */
+  ObjectCleaner(PartitionLog log, Collection<Long> uploading) {
     this.log = log;
     this.archive = log.shared.archive();
     this.uploading = uploading;
@@ -157,14 +157,14 @@ final class ObjectCleaner {
 
   private Set<String> orphans(ArchiveAudit audit) {
     Set<String> orphans = new HashSet<>(audit.listed().keySet());
-    String own = ObjectKeys.prefix(archive.owner(), log.id);
-    orphans.removeIf(key -> !key.startsWith(own) || copier.isWriting(key));
+    orphans.removeIf(key -> !archive.isOwn(log.id, key));
+    orphans.removeIf(key -> copier.isWriting(ObjectKeys.attempt(key)));
     // These are the only copies of messages that a recovery has lost, so they stay with the topic.
     orphans.removeIf(key -> log.restores().gaps().contains(ObjectKeys.baseOffset(key)));
     // No predecessor has sealed these. They come from a recovery that this node has not heard of.
     Segment open = log.manifest().openSegment();
     orphans.removeIf(key -> open != null && ObjectKeys.baseOffset(key) >= open.baseOffset());
-    uploading.forEach(orphans::remove);
+    orphans.removeIf(key -> uploading.contains(ObjectKeys.attempt(key)));
     Stream.concat(log.manifest().segments().stream(), log.manifest().replaced().stream())
         .filter(Segment::isArchived)
         .forEach(each -> orphans.remove(ObjectKeys.of(log.id, each)));

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Gives a restored partition its own copies of the objects that it has no local segments for,
+ * Gives a restored or copied partition its own copies of the objects that it has no local segments for,
  * because their owner deletes them when its own retention ends. It starts with the oldest, which
  * the owner deletes first. Part of the actor {@link TopicPartition}.
  */
@@ -18,7 +18,7 @@ final class ObjectCopier {
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private final Runnable sweepSoon;
-  private String writing; // the key of the copy in progress, until it is recorded; null = none
+  private Long writing; // the attempt of the copy in progress, until it is recorded; null = none
   private long pendingBytes; // this partition's share of the node's statistic
 
   /** Creates a copier; {@code sweepSoon} runs when a copy may have become an orphan. */
@@ -33,8 +33,8 @@ final class ObjectCopier {
     return pendingBytes > 0;
   }
 
-  boolean isWriting(String key) {
-    return key.equals(writing);
+  boolean isWriting(long attempt) {
+    return writing != null && writing == attempt;
   }
 
   /** Starts the next copy, unless one is in progress. */
@@ -60,7 +60,7 @@ final class ObjectCopier {
 
   private void copy(Segment segment) {
     long attempt = ThreadLocalRandom.current().nextLong();
-    writing = ObjectKeys.of(log.id, segment.baseOffset(), archive.owner(), attempt);
+    writing = attempt;
     log.when(
         archive.copy(log.id, segment, attempt),
         (copy, failure) -> {

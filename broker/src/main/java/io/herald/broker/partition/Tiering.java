@@ -45,8 +45,8 @@ final class Tiering {
   private final ObjectCleaner objects;
   private final ObjectChecker checker;
 
-  /** The keys by segment number, until their manifest events have succeeded or failed. */
-  private final Map<Long, String> uploading = new HashMap<>();
+  /** The attempts by segment number, until their manifest events have succeeded or failed. */
+  private final Map<Long, Long> uploading = new HashMap<>();
 
   private final Set<Long> evicting = new HashSet<>();
   private final Set<Long> recordedLate = new HashSet<>(); // after their deletion had started
@@ -165,31 +165,29 @@ final class Tiering {
   }
 
   private void upload(Segment segment) {
-    long owner = archive.owner();
     long attempt = ThreadLocalRandom.current().nextLong(); // never overwrites a recorded object
-    String key = ObjectKeys.of(log.id, segment.baseOffset(), owner, attempt);
-    uploading.put(segment.number(), key);
+    uploading.put(segment.number(), attempt);
     log.when(
         archive.upload(log.id, segment, attempt),
         (copy, failure) -> {
           if (!isRunning) {
             uploading.remove(segment.number());
           } else if (failure == null) {
-            record(segment, key, copy);
+            record(segment, copy);
           } else {
             uploadFailed(segment, failure);
           }
         });
   }
 
-  private void record(Segment segment, String key, ArchivedCopy copy) {
+  private void record(Segment segment, ArchivedCopy copy) {
     log.persist(
         List.of(new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), copy)),
         () -> {
           uploading.remove(segment.number());
           retries = 0;
           if (isRunning && log.current(segment) == null) { // deleted during the upload
-            objects.delete(key);
+            objects.delete(ObjectKeys.of(log.id, segment.with(copy)));
           } else if (log.cleaner().isBeingDeleted(segment)) {
             recordedLate.add(segment.number());
           }

@@ -54,6 +54,16 @@ final class FaultyArchive implements SegmentArchive {
   }
 
   @Override
+  public String directoryId() {
+    return real.directoryId();
+  }
+
+  @Override
+  public CompletionStage<Done> whenConfirmed() {
+    return real.whenConfirmed();
+  }
+
+  @Override
   public String location() {
     return real.location();
   }

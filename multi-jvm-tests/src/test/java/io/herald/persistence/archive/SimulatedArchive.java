@@ -1,5 +1,6 @@
 package io.herald.persistence.archive;
 
+import io.herald.persistence.journal.EmbeddedStore;
 import akka.actor.ClassicActorSystemProvider;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.multijvm.simulation.Simulation.Host;
@@ -37,8 +38,9 @@ public final class SimulatedArchive implements ObjectStore {
   public static SegmentArchive open(ClassicActorSystemProvider system, Bucket bucket) {
     Duration timeout =
         system.classicSystem().settings().config().getDuration(ObjectArchive.TIMEOUT);
+    var owner = ArchiveOwner.open(EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
     return new ObjectArchive(
-        system, "s3://bucket", new SimulatedArchive(bucket), timeout, HeapBudget.READS, 0);
+        system, "s3://bucket", new SimulatedArchive(bucket), timeout, HeapBudget.READS, 0, owner);
   }
 
   private void request(String verb) throws IOException {

@@ -97,6 +97,7 @@ public final class SimulatedDisk {
     root = image.toRealPath();
     DataDirectory.open(root).close(); // so that the format file is durable
     Files.writeString(root.resolve("archive-owner"), parent.getFileName() + "\n");
+    Files.deleteIfExists(root.resolve("archive-claim")); // an image is the same disk, not a copy
     storage = new PowerCutStorage(root);
     measure();
   }

@@ -306,6 +306,11 @@ public final class SimulatedRaft {
     }
 
     @Override
+    public long copiedMillis() {
+      return 0;
+    }
+
+    @Override
     public ReplicaReport compareReplicas(boolean isNew) {
       throw new AssertionError("the model does not compare replicas");
     }

@@ -2,6 +2,9 @@ package io.herald.persistence.archive;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import java.util.OptionalLong;
+import java.util.UUID;
 import akka.Done;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Content;
@@ -27,8 +30,9 @@ import java.util.stream.Collectors;
  * Tries each kind of request that Herald needs, and identifies the archive. Thread-safe.
  *
  * <pre>
- * archive-id     a random number, written by the first node that finds none
- * probes/NODE    a random number for each run of a node
+ * archive-id           a random number, written by the first node that finds none
+ * probes/NODE          a random number for each run of a node
+ * probes/NODE.counter  reveals a copy of the node's data directory; see {@link ArchiveOwner}
  * </pre>
  *
  * <p>A copy of an archive has the same ID, so that an archive can be moved. Nodes therefore prove
@@ -39,24 +43,45 @@ final class ArchiveProbe {
   private static final String PROBES = "probes/";
   private static final HexFormat HEX = HexFormat.of();
 
-  /** Eight hexadecimal digits and a line feed. */
-  private static final int NUMBER_BYTES = 9;
-
   private final ObjectStore store;
   private final Workers workers;
   private final String location;
-  private final String key;
+  private final ArchiveOwner owner;
   private final int nonce = ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE);
 
-  /** Creates a probe; {@code node} is a valid name in a key, and the same in every run. */
-  ArchiveProbe(ObjectStore store, Workers workers, String location, String node) {
+  ArchiveProbe(ObjectStore store, Workers workers, String location, ArchiveOwner owner) {
     this.store = store;
     this.workers = workers;
     this.location = location;
-    this.key = PROBES + node;
+    this.owner = owner;
   }
 
+  private static String key(String id) {
+    return PROBES + UUID.nameUUIDFromBytes(id.getBytes(UTF_8));
+  }
+
+  /** The counter comes first, so that a copy does not overwrite the original's probe object. */
   CompletableFuture<Access> run() {
+    Map<Permission, Throwable> ofCounter = new ConcurrentSkipListMap<>();
+    return attempt(Permission.GET, ofCounter, () -> raiseCounter(ofCounter))
+        .thenCompose(any -> run(key(owner.id()), ofCounter));
+  }
+
+  private int raiseCounter(Map<Permission, Throwable> failures) throws IOException {
+    String id = owner.id();
+    String key = key(id) + ".counter";
+    OptionalLong next = owner.compare(id, read(key, Long.BYTES));
+    try {
+      if (next.isPresent()) {
+        write(key, HEX.toHexDigits(next.getAsLong()));
+      }
+    } catch (IOException failure) {
+      failures.put(Permission.PUT, failure);
+    }
+    return 0;
+  }
+
+  private CompletableFuture<Access> run(String key, Map<Permission, Throwable> ofCounter) {
     Map<Permission, Throwable> failures = new ConcurrentSkipListMap<>();
     var listed = attempt(Permission.LIST, failures, this::list);
     var deleted = attempt(Permission.DELETE, failures, this::delete);
@@ -71,6 +96,9 @@ final class ArchiveProbe {
                 failures.putIfAbsent(
                     Permission.GET,
                     new IOException("an object that was just written cannot be read"));
+              }
+              if (failures.isEmpty()) { // otherwise those name the cause
+                failures.putAll(ofCounter);
               }
               String proof = own.join() == nonce ? key + " " + nonce : "";
               return new Access(
@@ -113,17 +141,26 @@ final class ArchiveProbe {
   }
 
   private int write(String name, int number) throws IOException {
-    byte[] bytes = (HEX.toHexDigits(number) + "\n").getBytes(US_ASCII);
-    Content content = () -> new ByteArrayInputStream(bytes);
-    store.put(name, content, Digest.of(content));
+    write(name, HEX.toHexDigits(number));
     return number;
   }
 
-  /** Returns 0 if the object is missing or corrupt. */
+  private void write(String name, String line) throws IOException {
+    byte[] bytes = (line + "\n").getBytes(US_ASCII);
+    Content content = () -> new ByteArrayInputStream(bytes);
+    store.put(name, content, Digest.of(content));
+  }
+
   private int read(String name) throws IOException {
+    return (int) read(name, Integer.BYTES);
+  }
+
+  /** Reads a line with a hexadecimal number. Returns 0 if the object is missing or corrupt. */
+  private long read(String name, int numberBytes) throws IOException {
+    int bytes = 2 * numberBytes + 1;
     try {
-      String text = new String(store.get(name, NUMBER_BYTES, 0, NUMBER_BYTES), US_ASCII);
-      return text.matches("[0-9a-f]{8}\n") ? HexFormat.fromHexDigits(text.strip()) : 0;
+      String text = new String(store.get(name, bytes, 0, bytes), US_ASCII);
+      return text.matches("[0-9a-f]+\n") ? HexFormat.fromHexDigitsToLong(text.strip()) : 0;
     } catch (ArchiveException e) {
       if (e.kind() == Kind.UNAVAILABLE) {
         throw e;

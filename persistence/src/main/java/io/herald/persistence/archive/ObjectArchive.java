@@ -2,6 +2,7 @@ package io.herald.persistence.archive;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.persistence.archive.ArchiveOwner.CopyListener;
 import akka.Done;
 import akka.NotUsed;
 import akka.actor.ClassicActorSystemProvider;
@@ -65,6 +66,7 @@ public final class ObjectArchive implements SegmentArchive {
   private final Workers reads;
   private final Workers checks;
   private final Workers requests;
+  private final ArchiveOwner owner;
   private final ArchiveProbe probe;
   private final RangeReader.Shared shared;
 
@@ -88,7 +90,8 @@ public final class ObjectArchive implements SegmentArchive {
       ObjectStore store,
       Duration timeout,
       HeapBudget budget,
-      long uploadRate) {
+      long uploadRate,
+      ArchiveOwner owner) {
     this.system = system;
     this.location = location;
     this.store = store;
@@ -97,10 +100,8 @@ public final class ObjectArchive implements SegmentArchive {
     this.reads = new Workers("herald-archive-read", 8, timeout);
     this.checks = new Workers("herald-archive-check", 4, timeout);
     this.requests = new Workers("herald-archive", 4, timeout);
-    String node = StoreId.ofNode(EmbeddedStore.of(system).dataDirectory().path());
-    this.probe =
-        new ArchiveProbe(
-            store, requests, location, UUID.nameUUIDFromBytes(node.getBytes(UTF_8)).toString());
+    this.owner = owner;
+    this.probe = new ArchiveProbe(store, requests, location, owner);
     this.shared = RangeReader.Shared.of(store, timeout, budget);
     system.classicSystem().registerOnTermination(this::close);
   }
@@ -121,11 +122,19 @@ public final class ObjectArchive implements SegmentArchive {
    */
   public static Optional<SegmentArchive> open(
       ClassicActorSystemProvider system, ArchiveSettings settings) {
+    return settings.isEnabled()
+        ? open(system, settings, ArchiveOwner.open(directory(system), CopyListener.NONE))
+        : Optional.empty();
+  }
+
+  /** Opens the archive for a data directory whose owner ID has been read. */
+  public static Optional<SegmentArchive> open(
+      ClassicActorSystemProvider system, ArchiveSettings settings, ArchiveOwner owner) {
     if (!settings.isEnabled()) {
       return Optional.empty();
     }
     Duration timeout = system.classicSystem().settings().config().getDuration(TIMEOUT);
-    Path seen = EmbeddedStore.of(system).dataDirectory().path().resolve("archive");
+    Path seen = directory(system).resolve("archive");
     ObjectStore store =
         settings.directory().isPresent()
             ? new DirectoryStore(settings.directory().orElseThrow(), seen)
@@ -137,7 +146,11 @@ public final class ObjectArchive implements SegmentArchive {
             store,
             timeout,
             HeapBudget.READS,
-            settings.archiveUploadRate()));
+            settings.archiveUploadRate(), owner));
+  }
+
+  private static Path directory(ClassicActorSystemProvider system) {
+    return EmbeddedStore.of(system).dataDirectory().path();
   }
 
   static ObjectStore s3(ArchiveSettings settings, Duration timeout) {
@@ -154,6 +167,16 @@ public final class ObjectArchive implements SegmentArchive {
   @Override
   public String location() {
     return location;
+  }
+
+  @Override
+  public String directoryId() {
+    return owner.id();
+  }
+
+  @Override
+  public CompletionStage<Done> whenConfirmed() {
+    return owner.whenConfirmed();
   }
 
   @Override

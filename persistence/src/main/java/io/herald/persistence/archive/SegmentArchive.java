@@ -68,6 +68,15 @@ public interface SegmentArchive {
   /** The value of {@code --archive}, for messages. */
   String location();
 
+  /** The data directory's ID, which changes if a {@link #probe} finds that it is a copy. */
+  String directoryId();
+
+  /**
+   * Completes once a probe has shown that the {@link #directoryId} is not another directory's.
+   * Nothing may be deleted before. Has no timeout, and never fails.
+   */
+  CompletionStage<Done> whenConfirmed();
+
   /** Tries each kind of request, and gives an archive without an ID a new one. Never fails. */
   CompletionStage<Access> probe();
 

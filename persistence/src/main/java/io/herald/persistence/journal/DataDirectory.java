@@ -62,7 +62,7 @@ public final class DataDirectory implements AutoCloseable {
 
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
-  static final String FORMAT_FILE = "format";
+  public static final String FORMAT_FILE = "format";
 
   /** Everything that a node with any store, or a command, creates directly in a data directory. */
   public static final Set<String> NAMES =

@@ -131,7 +131,7 @@ final class PeerStatuses {
 
   private void onStatus(Peer peer, Optional<NodeStatus> status, long askedNanos) {
     Optional<NodeStatus> trusted = status.filter(identity.current()::trusts);
-    trusted.flatMap(NodeStatus::map).ifPresent(identity::learn);
+    trusted.ifPresent(identity::learn);
     synchronized (this) {
       if (askedNanos - peer.askedNanos < 0) {
         return;

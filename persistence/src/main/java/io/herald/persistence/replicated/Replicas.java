@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated;
 
+import io.herald.cluster.runtime.NodeClock;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
@@ -861,6 +862,18 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    */
   public long restoredMillis() {
     return identity.current().cluster().map(Cluster::restoredMillis).orElse(0L);
+  }
+
+  @Override
+  public long copiedMillis() {
+    return identity.current().copiedMillis();
+  }
+
+  /** Gives the whole cluster a new owner in the archive, because this directory is a copy. */
+  public void markCopied() throws IOException {
+    long later = Math.max(NodeClock.millis(), Math.max(copiedMillis(), restoredMillis()) + 1);
+    identity.update(own -> own.copiedAt(later));
+    statuses.announce();
   }
 
   @Override

@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import io.herald.persistence.journal.EmbeddedStore;
 import akka.actor.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import akka.persistence.query.EventEnvelope;
@@ -87,7 +88,7 @@ abstract class ArchiveContract {
     system =
         ActorSystem.create(
             "archive", ConfigFactory.parseMap(settings).withFallback(ConfigFactory.load()));
-    archive = new ObjectArchive(system, "archive", new Counting(), TIMEOUT, budget, 0);
+    archive = new ObjectArchive(system, "archive", new Counting(), TIMEOUT, budget, 0, owner());
     write(ID, EVENTS);
   }
 
@@ -158,6 +159,10 @@ abstract class ArchiveContract {
     }
   }
 
+  ArchiveOwner owner() {
+    return ArchiveOwner.open(EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
+  }
+
   @Test
   void aSegmentOfSeveralFilesIsReadFromAnyEvent() throws Exception {
     Uploaded uploaded = await(archive.upload(ID, segment(EVENTS), "whole/topic=a.b/1"));
@@ -198,7 +203,7 @@ abstract class ArchiveContract {
 
   @Test
   void aFullBudgetOnlyStopsTheReadAhead() throws Exception {
-    var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1), 0);
+    var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1), 0, owner());
 
     assertEvents(await(all(full.read("full", upload("full"), ID, 1, ALL))), 1, EVENTS);
   }
@@ -290,7 +295,7 @@ abstract class ArchiveContract {
   @Test
   void uploadsAndCopiesShareTheRateLimit() throws Exception {
     long bytes = upload("rate/1");
-    var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, bytes);
+    var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, bytes, owner());
     long start = System.nanoTime();
 
     var copied = limited.copy("rate/1", bytes, "rate/2");

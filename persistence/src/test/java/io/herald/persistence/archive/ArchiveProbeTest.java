@@ -2,6 +2,7 @@ package io.herald.persistence.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.archive.SegmentArchive.Access;
 import io.herald.persistence.archive.SegmentArchive.Permission;
 import java.io.IOException;
@@ -26,8 +27,10 @@ class ArchiveProbeTest {
   void open() throws IOException {
     Path root = Files.createDirectory(directory.resolve("root"));
     var store = new Restricted(new DirectoryStore(root, directory.resolve("seen")));
+    DataDirectory.open(directory).close();
+    var owner = ArchiveOwner.open(directory, ArchiveOwner.CopyListener.NONE);
     probe =
-        new ArchiveProbe(store, new Workers("probe", 4, ArchiveContract.TIMEOUT), "s3://b", "node");
+        new ArchiveProbe(store, new Workers("probe", 4, ArchiveContract.TIMEOUT), "s3://b", owner);
   }
 
   @ParameterizedTest
@@ -60,7 +63,7 @@ class ArchiveProbeTest {
 
     assertThat(probe.run().join().archiveId()).isEqualTo(id);
     try (Stream<Path> probes = Files.list(directory.resolve("root/probes"))) {
-      assertThat(probes).hasSize(1);
+      assertThat(probes).hasSize(2);
     }
   }
 

@@ -46,7 +46,7 @@ class DirectoryArchiveTest extends ArchiveContract {
   @Test
   void throttledUploadsDelayNeitherOtherRequestsNorShutdown() throws Exception {
     long bytes = upload("before-throttled");
-    var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, 1);
+    var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, 1, owner());
     var uploads =
         Stream.of(1, 2, 3, 4, 5)
             .map(n -> limited.upload(ID, segment(EVENTS), "throttled/" + n))

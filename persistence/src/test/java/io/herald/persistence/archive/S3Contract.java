@@ -42,7 +42,7 @@ abstract class S3Contract extends ArchiveContract {
   }
 
   ObjectArchive archiveWith(String prefix, String... flags) {
-    return new ObjectArchive(system, prefix, storeWith(prefix, flags), TIMEOUT, budget, 0);
+    return new ObjectArchive(system, prefix, storeWith(prefix, flags), TIMEOUT, budget, 0, owner());
   }
 
   @Override

@@ -34,6 +34,7 @@ import java.util.stream.Stream;
  * @param recovering the groups that a recovery restarts on this node, until they have a claim
  * @param contactedBy the nodes of a cluster that contacted this disk before it had one, or that it
  *     knew under an earlier ID
+ * @param copiedMillis when a node of this cluster last found its data directory to be a copy; 0 = never. All nodes adopt the highest value, which changes the owner of their objects in the archive
  */
 public record DiskIdentity(
     RaftMember self,
@@ -42,7 +43,8 @@ public record DiskIdentity(
     Optional<ClusterMap> map,
     Map<Integer, Claim> claims,
     Set<Integer> recovering,
-    Optional<Set<Endpoint>> contactedBy) {
+    Optional<Set<Endpoint>> contactedBy,
+    long copiedMillis) {
   private static final String FILE = "membership.json";
 
   /**
@@ -89,7 +91,7 @@ public record DiskIdentity(
         Optional.empty(),
         Map.of(),
         Set.of(),
-        Optional.empty());
+        Optional.empty(), 0);
   }
 
   public static DiskIdentity read(Path directory) throws IOException {
@@ -127,7 +129,7 @@ public record DiskIdentity(
         Optional.of(initial),
         founded,
         Set.of(),
-        contactedBy);
+        contactedBy, copiedMillis);
   }
 
   /**
@@ -159,7 +161,7 @@ public record DiskIdentity(
         parts,
         quarantined,
         NodeStatus.Activity.NONE,
-        contactedBy.filter(nodes -> !belongs));
+        contactedBy.filter(nodes -> !belongs), copiedMillis);
   }
 
   /**
@@ -181,12 +183,20 @@ public record DiskIdentity(
     contactedBy.ifPresent(all::addAll);
     all.remove(self.node());
     return new DiskIdentity(
-        self, changeBytesMax, cluster, map, claims, recovering, Optional.of(Set.copyOf(all)));
+        self, changeBytesMax, cluster, map, claims, recovering, Optional.of(Set.copyOf(all)), copiedMillis);
   }
 
   public DiskIdentity taking(int bytesMax) {
     return new DiskIdentity(
-        self, Math.max(changeBytesMax, bytesMax), cluster, map, claims, recovering, contactedBy);
+        self, Math.max(changeBytesMax, bytesMax), cluster, map, claims, recovering, contactedBy, copiedMillis);
+  }
+
+  /** Raises {@link #copiedMillis}. A disk without a cluster has no objects in the archive. */
+  public DiskIdentity copiedAt(long millis) {
+    return cluster.isEmpty() || millis <= copiedMillis
+        ? this
+        : new DiskIdentity(
+            self, changeBytesMax, cluster, map, claims, recovering, contactedBy, millis);
   }
 
   /** Why this disk must not take part in its cluster; empty if it may. */
@@ -235,7 +245,7 @@ public record DiskIdentity(
     for (NodeStatus other : trusted) {
       if (trusted.stream()
           .noneMatch(any -> any.map().orElseThrow().removed().contains(other.self()))) {
-        next = next.learning(other.map().orElseThrow());
+        next = next.learning(other.map().orElseThrow()).copiedAt(other.copiedMillis());
       }
     }
     return next;
@@ -256,7 +266,7 @@ public record DiskIdentity(
             .map(ClusterMap.Group::number)
             .collect(Collectors.toUnmodifiableSet());
     return new DiskIdentity(
-        self, changeBytesMax, cluster, Optional.of(merged), claims, mine, contactedBy);
+        self, changeBytesMax, cluster, Optional.of(merged), claims, mine, contactedBy, copiedMillis);
   }
 
   public Optional<Claim> claim(int group) {
@@ -405,6 +415,6 @@ public record DiskIdentity(
         map,
         Map.copyOf(claimed),
         Set.copyOf(restarting),
-        contactedBy);
+        contactedBy, copiedMillis);
   }
 }

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * @param claims see {@link DiskIdentity}, also for {@code recovering}
  * @param parts the statuses of its running replicas
  * @param quarantined the groups whose replica on this node is damaged and has no vote
- * @param contactedBy see {@link DiskIdentity}
+ * @param contactedBy see {@link DiskIdentity}, also for {@code copiedMillis}
  */
 public record NodeStatus(
     String name,
@@ -37,7 +37,8 @@ public record NodeStatus(
     List<GroupStatus> parts,
     Set<Integer> quarantined,
     Activity activity,
-    Optional<Set<Endpoint>> contactedBy) {
+    Optional<Set<Endpoint>> contactedBy,
+    long copiedMillis) {
 
   /**
    * What a node knows only while it is running.
@@ -78,7 +79,7 @@ public record NodeStatus(
         parts,
         quarantined,
         now,
-        contactedBy);
+        contactedBy, copiedMillis);
   }
 
   public NodeStatus withoutMap() {

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import java.io.IOException;
@@ -55,6 +56,12 @@ public final class StoredIdentity {
   public void learn(ClusterMap other) {
     current.updateAndGet(own -> own.learning(other));
     onChange.run();
+  }
+
+  /** Like {@link #learn(ClusterMap)}, for all that a node of this cluster reports. */
+  public void learn(NodeStatus other) {
+    current.updateAndGet(own -> own.copiedAt(other.copiedMillis()));
+    other.map().ifPresent(this::learn);
   }
 
   /** Makes a change durable before it takes effect. The function may be applied repeatedly. */

@@ -15,6 +15,9 @@ public interface RaftGroups {
   /** The cluster's unique ID; empty until this node has bootstrapped or discovered its cluster. */
   Optional<String> clusterId();
 
+  /** When a node of this cluster last found its data directory to be a copy; 0 = never. */
+  long copiedMillis();
+
   /**
    * Compares the replicas on all nodes, which may take hours.
    *
