@@ -3,6 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.Restore;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
@@ -70,7 +71,8 @@ class DataFilesTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "data/archive-owner.tmp data",
+        "data/format data",
+        "data/archive-owner.tmp data data/archive-claim.tmp data",
         "archive/.+/topic=t/.+/.upload-.+ archive/.+/topic=t/[^/]+/0 archive",
         "backups/file.+part backups",
         "restored/journal/.+.log restored/restored.tmp restored"
@@ -96,6 +98,12 @@ class DataFilesTest {
       })
   void otherUsersHaveNoAccess(String path) throws IOException {
     assertThat(permissions(root.resolve(path))).endsWith("------");
+  }
+
+  /** Otherwise a foreign file with that name would not be noticed. */
+  @Test
+  void theDataDirectoryKnowsEveryNameInIt() {
+    assertThat(root.resolve("data").toFile().list()).isSubsetOf(DataDirectory.NAMES);
   }
 
   @Test

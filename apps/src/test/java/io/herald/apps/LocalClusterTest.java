@@ -98,6 +98,16 @@ class LocalClusterTest {
   }
 
   @Test
+  void aDirectoryWithForeignFilesIsLeftAlone() throws Exception {
+    Path shared = Files.createDirectory(directory.resolve("local-cluster"));
+    Path foreign = Files.writeString(shared.resolve("node2.pid"), "4711");
+
+    assertThat(inProcess("--port-offset=" + freeOffset()))
+        .startsWith("herald: " + foreign + " does not belong to a local cluster");
+    assertThat(shared.toFile().list()).containsExactly("node2.pid");
+  }
+
+  @Test
   void theComposeFileDescribesTheSameClusterAndPublishesItsPorts() throws IOException {
     Object yaml = new Yaml().load(Files.readString(Path.of("src/package/compose.yaml")));
     JsonNode services = new ObjectMapper().valueToTree(yaml).get("services");

@@ -4,6 +4,7 @@ import static io.herald.multijvm.faults.harness.NodeAddresses.text;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.journal.DataDirectory;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.ChildProcess;
@@ -115,12 +116,14 @@ class ReplicatedClusterTest {
     second.drain();
 
     first.startReplicated();
-    first.await(() -> Files.exists(first.dataPath().resolve("raft"))); // it has bootstrapped
+    first.process.awaitLine(Pattern.compile(reason), LIMIT); // the others might have a cluster
+    assertThat(first.dataPath().resolve("raft")).doesNotExist();
     second.startReplicated();
     third.startReplicated();
     for (Node node : nodes) {
       node.process.awaitLine(READY, LIMIT);
       node.await(() -> node.http.get("/ready").status() == 200);
+      assertThat(node.dataPath().toFile().list()).isSubsetOf(DataDirectory.NAMES);
     }
   }
 

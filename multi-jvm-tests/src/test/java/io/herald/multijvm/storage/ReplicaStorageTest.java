@@ -2,6 +2,10 @@ package io.herald.multijvm.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.stream.Collectors;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.Path;
+import java.nio.file.Files;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.HeraldTool;
@@ -47,6 +51,7 @@ class ReplicaStorageTest extends ArchiveScenario {
     int survivor = (lost + 1) % 3;
 
     theNextLeaderContinuesAndAnEmptyReplicaDoesNotCopyTheArchive(lost, survivor);
+    Set<Path> former = aCopiedDirectoryGivesTheClusterANewOwner(lost);
     oneFullDiskCausesAFailoverAndTwoRejectPublishes();
 
     nodes[survivor].kill9();
@@ -60,7 +65,7 @@ class ReplicaStorageTest extends ArchiveScenario {
     publish(nodes[lost], 1); // waits for the failover
     assertDeliversAll(nodes[lost]);
     Await.until(nodes[lost]::logTail, LIMIT, () -> isDeleted(nodes[lost]));
-    Await.until("the objects are deleted", LIMIT, this::objects, Set::isEmpty);
+    Await.until("only its own objects are deleted", LIMIT, this::objects, former::equals);
   }
 
   private void theNextLeaderContinuesAndAnEmptyReplicaDoesNotCopyTheArchive(int lost, int survivor)
@@ -75,6 +80,22 @@ class ReplicaStorageTest extends ArchiveScenario {
     awaitInSync();
     awaitEvicted(disks[lost].root());
     assertThat(owners()).hasSize(1);
+  }
+
+  /** Returns the objects of the former owner. */
+  private Set<Path> aCopiedDirectoryGivesTheClusterANewOwner(int index) throws Exception {
+    nodes[index].kill9();
+    Path claim = disks[index].root().resolve("archive-claim");
+    Files.writeString(claim, "elsewhere", StandardOpenOption.APPEND);
+    Set<Path> formerOwner = owners();
+
+    nodes[index] = start(onDisk(index));
+
+    awaitInSync();
+    Await.until("the objects are copied", LIMIT, this::owners, all -> all.size() == 2);
+    return objects().stream()
+        .filter(key -> formerOwner.contains(key.getName(0)))
+        .collect(Collectors.toSet());
   }
 
   private void oneFullDiskCausesAFailoverAndTwoRejectPublishes() throws Exception {
@@ -108,6 +129,10 @@ class ReplicaStorageTest extends ArchiveScenario {
 
   private LaunchOptions onEmptyDisk(int index) throws IOException {
     disks[index] = smallDisk("node" + index, DISK_MEBIBYTES);
+    return onDisk(index);
+  }
+
+  private LaunchOptions onDisk(int index) {
     LaunchOptions options =
         archiving("node" + index)
             .withWrapper(disks[index].wrapper())

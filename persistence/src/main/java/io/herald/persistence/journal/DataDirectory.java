@@ -190,11 +190,11 @@ public final class DataDirectory implements AutoCloseable {
       if (HELD.containsKey(path)) {
         throw DataDirectoryException.locked(path, ownPid());
       }
+      var unused = checkFormat(path);
       if (!FileStatus.exists(path.resolve(LOCK))) {
         throw new NoSuchFileException(
             path.toString(), null, "not a data directory: there is no file named " + LOCK);
       }
-      var unused = checkFormat(path);
       FileChannel channel = FileChannel.open(path.resolve(LOCK), StandardOpenOption.READ);
       FileLock lock = channel.tryLock(0, Long.MAX_VALUE, true);
       return new DataDirectory(path, channel, obtained(path, channel, lock))

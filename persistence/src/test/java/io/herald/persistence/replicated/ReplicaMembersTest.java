@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.testkit.Await;
@@ -159,6 +160,19 @@ class ReplicaMembersTest extends ThreeMachines {
     store(2, "two");
     machines[2].disk().resume();
     awaitEvents(machines[2], "one", "two");
+  }
+
+  @Test
+  void allNodesAndNewDisksLearnThatOneWasCopied() throws Exception {
+    machines[0].replicas().markCopied();
+    long copied = machines[0].replicas().copiedMillis();
+    assertThat(copied).isPositive();
+    Path raft = directory.resolve("node1/raft");
+    Await.until(() -> "it is stored", LIMIT, () -> DiskIdentity.read(raft).copiedMillis() == copied);
+
+    addMachine();
+    awaitAll();
+    assertThat(machines).allMatch(machine -> machine.replicas().copiedMillis() == copied);
   }
 
   @Test
