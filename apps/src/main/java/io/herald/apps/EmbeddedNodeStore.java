@@ -1,8 +1,5 @@
 package io.herald.apps;
 
-import java.nio.file.Path;
-import io.herald.persistence.archive.SegmentArchive;
-import io.herald.persistence.archive.ArchiveOwner;
 import akka.Done;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
@@ -15,7 +12,9 @@ import io.herald.config.Settings;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
+import io.herald.persistence.archive.ArchiveOwner;
 import io.herald.persistence.archive.ObjectArchive;
+import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
@@ -28,6 +27,7 @@ import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.replicated.Replicas;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -76,7 +76,9 @@ final class EmbeddedNodeStore implements NodeStore {
     Optional<SegmentArchive> archive =
         replicas.isPresent()
             ? ObjectArchive.open(
-                system, settings.archive(), ArchiveOwner.open(directory, replicas.get()::markCopied))
+                system,
+                settings.archive(),
+                ArchiveOwner.open(directory, replicas.get()::markCopied))
             : ObjectArchive.open(system, settings.archive());
     return new BrokerStore(
         PLUGINS,

@@ -1,11 +1,11 @@
 package io.herald.apps.cassandra;
 
-import java.nio.file.LinkOption;
-import java.nio.charset.StandardCharsets;
 import io.herald.protocol.file.FileStatus;
 import java.io.File;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -171,7 +171,11 @@ public final class CassandraJvm {
       boolean isOwn =
           FileStatus.exists(yaml)
               ? YAML.startsWith(
-                  Files.readString(yaml, StandardCharsets.ISO_8859_1).lines().findFirst().map(line -> line + "\n").orElse(""))
+                  Files.readString(yaml, StandardCharsets.ISO_8859_1)
+                      .lines()
+                      .findFirst()
+                      .map(line -> line + "\n")
+                      .orElse(""))
               : !FileStatus.exists(logback, LinkOption.NOFOLLOW_LINKS);
       if (!isOwn) {
         throw new IOException(

@@ -1,7 +1,5 @@
 package io.herald.broker.archive;
 
-import io.herald.persistence.archive.SegmentArchive.Uploaded;
-import java.util.function.Function;
 import akka.Done;
 import akka.NotUsed;
 import akka.actor.Cancellable;
@@ -21,6 +19,7 @@ import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.archive.SegmentArchive.Access;
 import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.archive.SegmentArchive.Uploaded;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.PartitionId;
@@ -38,6 +37,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;

@@ -28,7 +28,8 @@ public final class ObjectKeys {
    * The owner of a store's objects. It changes with each restore or copy of the store.
    *
    * @param storeId identifies an independent node's data directory, or a replicated cluster
-   * @param restoredMillis when the store was last restored or copied, in epoch milliseconds; 0 = never
+   * @param restoredMillis when the store was last restored or copied, in epoch milliseconds; 0 =
+   *     never
    */
   public static long owner(String storeId, long restoredMillis) {
     UUID hash = UUID.nameUUIDFromBytes((storeId + "/" + restoredMillis).getBytes(UTF_8));

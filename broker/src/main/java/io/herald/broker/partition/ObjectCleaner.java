@@ -44,7 +44,9 @@ final class ObjectCleaner {
   private boolean isDeleting;
   private boolean isSweeping;
 
-  /** Creates a cleaner; {@code uploading} is a live view of the attempts that may yet be recorded. */
+  /**
+   * Creates a cleaner; {@code uploading} is a live view of the attempts that may yet be recorded.
+   */
   ObjectCleaner(PartitionLog log, Collection<Long> uploading) {
     this.log = log;
     this.archive = log.shared.archive();

@@ -1,7 +1,6 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.archive.ObjectKeys;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent.SegmentArchived;
 import io.herald.persistence.partition.Segment;
@@ -9,9 +8,9 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Gives a restored or copied partition its own copies of the objects that it has no local segments for,
- * because their owner deletes them when its own retention ends. It starts with the oldest, which
- * the owner deletes first. Part of the actor {@link TopicPartition}.
+ * Gives a restored or copied partition its own copies of the objects that it has no local segments
+ * for, because their owner deletes them when its own retention ends. It starts with the oldest,
+ * which the owner deletes first. Part of the actor {@link TopicPartition}.
  */
 final class ObjectCopier {
   private final PartitionLog log;

@@ -3,7 +3,6 @@ package io.herald.broker.stats;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
-import java.nio.file.LinkOption;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -13,6 +12,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -265,7 +265,9 @@ public final class MetricsHistory {
   }
 
   private static List<Path> list(Path directory) throws IOException {
-    return FileStatus.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? FileStatus.list(directory) : List.of();
+    return FileStatus.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)
+        ? FileStatus.list(directory)
+        : List.of();
   }
 
   private static byte[] bytes(MetricsSample step) {

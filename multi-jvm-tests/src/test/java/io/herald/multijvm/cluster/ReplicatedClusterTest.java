@@ -4,7 +4,6 @@ import static io.herald.multijvm.faults.harness.NodeAddresses.text;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.persistence.journal.DataDirectory;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.ChildProcess;
@@ -16,6 +15,7 @@ import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.operations.MonitoringTest;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FreePort;

@@ -2,10 +2,6 @@ package io.herald.multijvm.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.stream.Collectors;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.Path;
-import java.nio.file.Files;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.HeraldTool;
@@ -18,11 +14,15 @@ import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.File;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -1,10 +1,10 @@
 package io.herald.persistence.archive;
 
-import io.herald.persistence.journal.EmbeddedStore;
 import akka.actor.ClassicActorSystemProvider;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.journal.EmbeddedStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -38,7 +38,9 @@ public final class SimulatedArchive implements ObjectStore {
   public static SegmentArchive open(ClassicActorSystemProvider system, Bucket bucket) {
     Duration timeout =
         system.classicSystem().settings().config().getDuration(ObjectArchive.TIMEOUT);
-    var owner = ArchiveOwner.open(EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
+    var owner =
+        ArchiveOwner.open(
+            EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
     return new ObjectArchive(
         system, "s3://bucket", new SimulatedArchive(bucket), timeout, HeapBudget.READS, 0, owner);
   }

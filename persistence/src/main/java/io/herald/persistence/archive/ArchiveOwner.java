@@ -2,10 +2,10 @@ package io.herald.persistence.archive;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.persistence.journal.DataDirectory;
 import akka.Done;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
@@ -154,7 +154,9 @@ public final class ArchiveOwner {
       } else if (isWatching()) {
         return next;
       } else {
-        next = tryClaim(Math.max(counter, archived) + ThreadLocalRandom.current().nextInt(1, STEP_MAX));
+        next =
+            tryClaim(
+                Math.max(counter, archived) + ThreadLocalRandom.current().nextInt(1, STEP_MAX));
       }
       waiting = confirmed;
     }

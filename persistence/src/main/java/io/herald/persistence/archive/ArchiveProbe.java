@@ -1,10 +1,8 @@
 package io.herald.persistence.archive;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
-import java.util.OptionalLong;
-import java.util.UUID;
+
 import akka.Done;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Content;
@@ -20,7 +18,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ThreadLocalRandom;

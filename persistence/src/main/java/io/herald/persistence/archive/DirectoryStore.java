@@ -209,7 +209,8 @@ final class DirectoryStore implements ObjectStore {
         Files.deleteIfExists(path);
       }
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
-      if (FileStatus.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) { // what is listed may be deleted
+      if (FileStatus.isDirectory(
+          path, LinkOption.NOFOLLOW_LINKS)) { // what is listed may be deleted
         collect(path, null, objects, objectsMax);
       }
     } else if (ObjectArchive.isKey(name)) {

@@ -1,8 +1,5 @@
 package io.herald.persistence.archive;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.herald.persistence.archive.ArchiveOwner.CopyListener;
 import akka.Done;
 import akka.NotUsed;
 import akka.actor.ClassicActorSystemProvider;
@@ -13,6 +10,7 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ArchiveOwner.CopyListener;
 import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.archive.ObjectStore.Page;
 import io.herald.persistence.journal.ByteThrottle;
@@ -33,7 +31,6 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -146,7 +143,8 @@ public final class ObjectArchive implements SegmentArchive {
             store,
             timeout,
             HeapBudget.READS,
-            settings.archiveUploadRate(), owner));
+            settings.archiveUploadRate(),
+            owner));
   }
 
   private static Path directory(ClassicActorSystemProvider system) {

@@ -1,9 +1,5 @@
 package io.herald.persistence.journal;
 
-import java.util.Set;
-import java.util.ArrayList;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.LinkOption;
 import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,13 +9,17 @@ import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -198,7 +198,7 @@ public final class DataDirectory implements AutoCloseable {
       FileChannel channel = FileChannel.open(path.resolve(LOCK), StandardOpenOption.READ);
       FileLock lock = channel.tryLock(0, Long.MAX_VALUE, true);
       return new DataDirectory(path, channel, obtained(path, channel, lock))
-.hold(DataDirectory::checkUsable);
+          .hold(DataDirectory::checkUsable);
     }
   }
 

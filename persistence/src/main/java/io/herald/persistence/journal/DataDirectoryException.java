@@ -1,10 +1,11 @@
 package io.herald.persistence.journal;
 
-import java.util.List;
 import java.nio.file.Path;
+import java.util.List;
 
 /**
- * Thrown when the data directory is in use by another process, is not Herald's, is incomplete, or has a different format. The message is one line that tells the operator what to do.
+ * Thrown when the data directory is in use by another process, is not Herald's, is incomplete, or
+ * has a different format. The message is one line that tells the operator what to do.
  */
 public final class DataDirectoryException extends IllegalStateException {
   private static final long serialVersionUID = 1L;

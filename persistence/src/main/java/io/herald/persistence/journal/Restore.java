@@ -3,7 +3,6 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.Set;
 import io.herald.protocol.file.FileStatus;
 import java.io.DataInputStream;
 import java.io.EOFException;
@@ -15,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
@@ -97,7 +97,8 @@ public final class Restore {
       } catch (IOException | RuntimeException failure) {
         deleteData(data);
         // In this order, a crash leaves a directory that is either empty or marked as incomplete.
-        for (Path last : List.of(mark, data.path().resolve(DataDirectory.LOCK), data.formatFile())) {
+        for (Path last :
+            List.of(mark, data.path().resolve(DataDirectory.LOCK), data.formatFile())) {
           DISK.syncDirectory(data.path());
           Files.deleteIfExists(last);
         }
@@ -124,7 +125,8 @@ public final class Restore {
 
   /** Deletes only what a restore writes. */
   private static void deleteData(DataDirectory data) throws IOException {
-    for (String name : List.of("journal", "snapshots", RestoreMark.FILE, RestoreMark.FILE + ".tmp")) {
+    for (String name :
+        List.of("journal", "snapshots", RestoreMark.FILE, RestoreMark.FILE + ".tmp")) {
       PrivateDirectory.delete(data.path().resolve(name));
     }
   }

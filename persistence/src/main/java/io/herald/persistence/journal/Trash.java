@@ -1,12 +1,12 @@
 package io.herald.persistence.journal;
 
-import java.nio.file.LinkOption;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
@@ -30,7 +30,8 @@ record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) 
   void empty() throws IOException {
     for (Path entry : FileStatus.list(data.trash())) {
       Path intent = entry.resolve(INTENT);
-      if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS) && FileStatus.isRegularFile(intent, LinkOption.NOFOLLOW_LINKS)) {
+      if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
+          && FileStatus.isRegularFile(intent, LinkOption.NOFOLLOW_LINKS)) {
         String name = Files.readString(intent, StandardCharsets.US_ASCII);
         // An incomplete intent has moved nothing. A path could lead out of the data directory.
         if (name.matches("(?!\\.+\n)[^/\\s\0]+\n")) {

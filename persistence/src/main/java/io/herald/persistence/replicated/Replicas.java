@@ -1,6 +1,5 @@
 package io.herald.persistence.replicated;
 
-import io.herald.cluster.runtime.NodeClock;
 import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
@@ -10,6 +9,7 @@ import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;
@@ -179,7 +179,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
     space = DiskSpace.of(store);
-    DiskIdentity checked = new StartupDiskCheck(settings, store, exchange).identify(isAble -> startup.mayBootstrap(isAble, settings.members(), System.nanoTime()));
+    DiskIdentity checked =
+        new StartupDiskCheck(settings, store, exchange)
+            .identify(
+                isAble -> startup.mayBootstrap(isAble, settings.members(), System.nanoTime()));
     identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
     for (int group : checked.claims().keySet()) {
       if (checked.superseded(group)) {

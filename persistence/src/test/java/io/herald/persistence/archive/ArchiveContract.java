@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import io.herald.persistence.journal.EmbeddedStore;
 import akka.actor.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import akka.persistence.query.EventEnvelope;
@@ -22,6 +21,7 @@ import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.archive.SegmentArchive.Uploaded;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
@@ -160,7 +160,8 @@ abstract class ArchiveContract {
   }
 
   ArchiveOwner owner() {
-    return ArchiveOwner.open(EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
+    return ArchiveOwner.open(
+        EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
   }
 
   @Test
@@ -203,7 +204,8 @@ abstract class ArchiveContract {
 
   @Test
   void aFullBudgetOnlyStopsTheReadAhead() throws Exception {
-    var full = new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1), 0, owner());
+    var full =
+        new ObjectArchive(system, "archive", store, TIMEOUT, new HeapBudget("full", 1), 0, owner());
 
     assertEvents(await(all(full.read("full", upload("full"), ID, 1, ALL))), 1, EVENTS);
   }

@@ -2,9 +2,9 @@ package io.herald.persistence.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.archive.SegmentArchive.Access;
 import io.herald.persistence.archive.SegmentArchive.Permission;
+import io.herald.persistence.journal.DataDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

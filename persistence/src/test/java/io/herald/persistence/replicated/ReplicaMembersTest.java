@@ -3,8 +3,8 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -168,7 +168,8 @@ class ReplicaMembersTest extends ThreeMachines {
     long copied = machines[0].replicas().copiedMillis();
     assertThat(copied).isPositive();
     Path raft = directory.resolve("node1/raft");
-    Await.until(() -> "it is stored", LIMIT, () -> DiskIdentity.read(raft).copiedMillis() == copied);
+    Await.until(
+        () -> "it is stored", LIMIT, () -> DiskIdentity.read(raft).copiedMillis() == copied);
 
     addMachine();
     awaitAll();

@@ -1,9 +1,5 @@
 package io.herald.persistence.replicated.disk;
 
-import java.util.concurrent.locks.LockSupport;
-import java.io.InterruptedIOException;
-import io.herald.protocol.retry.LogLimit;
-import java.time.Duration;
 import io.herald.cluster.runtime.Incident;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -22,10 +18,13 @@ import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -35,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -164,7 +164,8 @@ public record StartupDiskCheck(
    * Waits until a node with a store may bootstrap a cluster. Nothing has been written yet, so the
    * store can still run standalone if the node is stopped or rejected.
    */
-  private DiskIdentity.Cluster awaitSeeds(DiskIdentity first, BootstrapDelay delay) throws IOException {
+  private DiskIdentity.Cluster awaitSeeds(DiskIdentity first, BootstrapDelay delay)
+      throws IOException {
     NodeStatus own =
         first.status(settings.cluster(), settings.zone(), Optional.empty(), List.of(), Set.of());
     var lines = new LogLimit(Duration.ofSeconds(10));

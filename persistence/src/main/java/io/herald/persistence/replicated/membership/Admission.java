@@ -23,7 +23,9 @@ import java.util.stream.Stream;
  *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
  *       have responded, and so have all nodes of a cluster that have ever contacted one of them. A
  *       second cluster is therefore never created while the disks of the first are merely offline.
- *   <li>A seed that already has a store needs the same responses, and then bootstraps a cluster alone. The others copy its store. It does not respond until then, so they cannot bootstrap one without it.
+ *   <li>A seed that already has a store needs the same responses, and then bootstraps a cluster
+ *       alone. The others copy its store. It does not respond until then, so they cannot bootstrap
+ *       one without it.
  *   <li>A node with a new disk copies the data from the existing members and then joins through a
  *       configuration change, which removes the member for its old disk, if any. Until then it has
  *       no vote and does not count toward a quorum.
@@ -140,7 +142,9 @@ public final class Admission {
           "Waiting for "
               + names(missing, " and ")
               + ": a new cluster needs a response from every seed"
-              + (hasStore ? ". This node has data, so the others must start with empty data directories" : ""));
+              + (hasStore
+                  ? ". This node has data, so the others must start with empty data directories"
+                  : ""));
     }
     List<Endpoint> uncertain =
         Stream.of(

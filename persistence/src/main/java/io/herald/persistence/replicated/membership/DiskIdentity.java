@@ -34,7 +34,9 @@ import java.util.stream.Stream;
  * @param recovering the groups that a recovery restarts on this node, until they have a claim
  * @param contactedBy the nodes of a cluster that contacted this disk before it had one, or that it
  *     knew under an earlier ID
- * @param copiedMillis when a node of this cluster last found its data directory to be a copy; 0 = never. All nodes adopt the highest value, which changes the owner of their objects in the archive
+ * @param copiedMillis when a node of this cluster last found its data directory to be a copy; 0 =
+ *     never. All nodes adopt the highest value, which changes the owner of their objects in the
+ *     archive
  */
 public record DiskIdentity(
     RaftMember self,
@@ -91,7 +93,8 @@ public record DiskIdentity(
         Optional.empty(),
         Map.of(),
         Set.of(),
-        Optional.empty(), 0);
+        Optional.empty(),
+        0);
   }
 
   public static DiskIdentity read(Path directory) throws IOException {
@@ -129,7 +132,8 @@ public record DiskIdentity(
         Optional.of(initial),
         founded,
         Set.of(),
-        contactedBy, copiedMillis);
+        contactedBy,
+        copiedMillis);
   }
 
   /**
@@ -161,7 +165,8 @@ public record DiskIdentity(
         parts,
         quarantined,
         NodeStatus.Activity.NONE,
-        contactedBy.filter(nodes -> !belongs), copiedMillis);
+        contactedBy.filter(nodes -> !belongs),
+        copiedMillis);
   }
 
   /**
@@ -183,12 +188,26 @@ public record DiskIdentity(
     contactedBy.ifPresent(all::addAll);
     all.remove(self.node());
     return new DiskIdentity(
-        self, changeBytesMax, cluster, map, claims, recovering, Optional.of(Set.copyOf(all)), copiedMillis);
+        self,
+        changeBytesMax,
+        cluster,
+        map,
+        claims,
+        recovering,
+        Optional.of(Set.copyOf(all)),
+        copiedMillis);
   }
 
   public DiskIdentity taking(int bytesMax) {
     return new DiskIdentity(
-        self, Math.max(changeBytesMax, bytesMax), cluster, map, claims, recovering, contactedBy, copiedMillis);
+        self,
+        Math.max(changeBytesMax, bytesMax),
+        cluster,
+        map,
+        claims,
+        recovering,
+        contactedBy,
+        copiedMillis);
   }
 
   /** Raises {@link #copiedMillis}. A disk without a cluster has no objects in the archive. */
@@ -266,7 +285,14 @@ public record DiskIdentity(
             .map(ClusterMap.Group::number)
             .collect(Collectors.toUnmodifiableSet());
     return new DiskIdentity(
-        self, changeBytesMax, cluster, Optional.of(merged), claims, mine, contactedBy, copiedMillis);
+        self,
+        changeBytesMax,
+        cluster,
+        Optional.of(merged),
+        claims,
+        mine,
+        contactedBy,
+        copiedMillis);
   }
 
   public Optional<Claim> claim(int group) {
@@ -415,6 +441,7 @@ public record DiskIdentity(
         map,
         Map.copyOf(claimed),
         Set.copyOf(restarting),
-        contactedBy, copiedMillis);
+        contactedBy,
+        copiedMillis);
   }
 }

@@ -79,7 +79,8 @@ public record NodeStatus(
         parts,
         quarantined,
         now,
-        contactedBy, copiedMillis);
+        contactedBy,
+        copiedMillis);
   }
 
   public NodeStatus withoutMap() {

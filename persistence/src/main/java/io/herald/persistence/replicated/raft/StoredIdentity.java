@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated.raft;
 
-import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.NodeStatus;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -91,7 +91,8 @@ class AdmissionTest {
     assertThat(Admission.enter(newcomer(2), true, seeds, answers).reason())
         .startsWith("Waiting for " + member(4).node());
     answers.put(seeds.get(2), newcomer(3));
-    assertThat(Admission.enter(newcomer(2), true, seeds, answers).cluster().orElseThrow().founders())
+    assertThat(
+            Admission.enter(newcomer(2), true, seeds, answers).cluster().orElseThrow().founders())
         .containsExactly(member(2));
   }
 

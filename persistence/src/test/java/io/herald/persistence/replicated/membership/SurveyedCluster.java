@@ -108,7 +108,14 @@ final class SurveyedCluster {
   DiskIdentity identity(RaftMember self) {
     var own =
         new DiskIdentity(
-            self, 0, Optional.of(cluster), Optional.of(map), Map.of(), Set.of(), Optional.empty(), 0);
+            self,
+            0,
+            Optional.of(cluster),
+            Optional.of(map),
+            Map.of(),
+            Set.of(),
+            Optional.empty(),
+            0);
     for (ClusterMap.Group group : map.groups()) {
       own = members.get(group.number()).contains(self) ? own.joining(group) : own;
     }
