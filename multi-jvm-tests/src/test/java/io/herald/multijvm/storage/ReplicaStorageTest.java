@@ -51,7 +51,7 @@ class ReplicaStorageTest extends ArchiveScenario {
     int survivor = (lost + 1) % 3;
 
     theNextLeaderContinuesAndAnEmptyReplicaDoesNotCopyTheArchive(lost, survivor);
-    Set<Path> former = aCopiedDirectoryGivesTheClusterANewOwner(lost);
+    Set<Path> former = aCopiedDirectoryChangesTheClustersOwner(lost);
     oneFullDiskCausesAFailoverAndTwoRejectPublishes();
 
     nodes[survivor].kill9();
@@ -83,7 +83,7 @@ class ReplicaStorageTest extends ArchiveScenario {
   }
 
   /** Returns the objects of the former owner. */
-  private Set<Path> aCopiedDirectoryGivesTheClusterANewOwner(int index) throws Exception {
+  private Set<Path> aCopiedDirectoryChangesTheClustersOwner(int index) throws Exception {
     nodes[index].kill9();
     Path claim = disks[index].root().resolve("archive-claim");
     Files.writeString(claim, "elsewhere", StandardOpenOption.APPEND);

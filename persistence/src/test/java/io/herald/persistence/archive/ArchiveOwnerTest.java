@@ -83,7 +83,7 @@ class ArchiveOwnerTest {
   }
 
   @Test
-  void aCopyThatStartsFirstTakesANewIdOnce() throws IOException {
+  void aCopyThatStartsFirstChangesItsIdOnce() throws IOException {
     Path copy = copyTo("copy");
     ArchiveOwner first = start(copy, "first");
     assertThat(mayDeleteTheOriginals(first)).isFalse();
@@ -93,20 +93,20 @@ class ArchiveOwnerTest {
   }
 
   @Test
-  void aCopyAtTheOriginalsPathTakesANewId() throws IOException {
+  void aCopyAtTheOriginalsPathChangesItsId() throws IOException {
     Path copy = copyTo("copy");
     Files.move(data, root.resolve("aside"));
     assertThat(mayDeleteTheOriginals(start(Files.move(copy, data), "first"))).isFalse();
   }
 
   @Test
-  void theSameInodesAtAnotherPathTakeANewId() throws IOException {
+  void theSameInodesAtAnotherPathChangeTheId() throws IOException {
     Path elsewhere = Files.move(data, root.resolve("elsewhere"));
     assertThat(mayDeleteTheOriginals(start(elsewhere, "first"))).isFalse();
   }
 
   @Test
-  void aRestoreMarkGivesANewId() throws IOException {
+  void aRestoreMarkChangesTheId() throws IOException {
     RestoreMark.write(data);
     assertThat(mayDeleteTheOriginals(start(data, "first"))).isFalse();
   }
@@ -120,7 +120,7 @@ class ArchiveOwnerTest {
   }
 
   @Test
-  void aSnapshotTakesANewIdIfTheOriginalHasRunSince() throws IOException {
+  void aSnapshotChangesItsIdIfTheOriginalHasRunSince() throws IOException {
     byte[] snapshot = Files.readAllBytes(claim);
     String proof = probe(original).proof();
     Files.write(claim, snapshot);
