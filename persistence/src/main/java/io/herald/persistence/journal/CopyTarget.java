@@ -26,7 +26,7 @@ public final class CopyTarget {
 
   /** A log to which nothing else writes meanwhile. */
   public static CopyTarget of(EmbeddedStore store, String persistenceId) {
-    return new CopyTarget(store, NodeRuntime.current().await(store.afterWrites(persistenceId)));
+    return new CopyTarget(store, NodeRuntime.current().await(store.forChange(persistenceId)));
   }
 
   /** Whether this process can read compressed files. */

@@ -387,17 +387,37 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return written;
   }
 
-  /** Returns the log once all writes submitted so far have completed. */
+  /**
+   * Returns the log for reading, once all writes submitted so far have completed. A log that was
+   * never written is not kept, because clients can ask for any number of names.
+   */
   CompletableFuture<EventLog> afterWrites(String persistenceId) {
-    return slot(persistenceId)
-        .afterWrites()
+    LogSlot slot = slot(persistenceId);
+    return slot.afterWrites()
         .thenApply(
-            events ->
-                run(
-                    () -> {
-                      events.checkIsComplete();
-                      return events;
-                    }));
+            events -> {
+              if (events.wasNeverWritten()) {
+                retire(persistenceId, slot);
+              }
+              return complete(events);
+            });
+  }
+
+  /** Like {@link #afterWrites}, for a caller that changes the log. */
+  CompletableFuture<EventLog> forChange(String persistenceId) {
+    LogSlot slot = slot(persistenceId);
+    while (!slot.tryUse()) { // it has just been retired
+      slot = slot(persistenceId);
+    }
+    return slot.afterWrites().thenApply(EmbeddedStore::complete);
+  }
+
+  private static EventLog complete(EventLog events) {
+    return run(
+        () -> {
+          events.checkIsComplete();
+          return events;
+        });
   }
 
   CompletableFuture<Done> saveSnapshot(String persistenceId, LogRecord record, long timestamp) {
@@ -449,7 +469,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   CompletableFuture<Done> deleteToHere(String persistenceId, long sequenceNr) {
-    return afterWrites(persistenceId)
+    return forChange(persistenceId)
         .thenApplyAsync(
             events -> {
               try {
@@ -510,10 +530,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             executor);
   }
 
-  /** Most purged IDs are never reused, so their slots would accumulate. */
-  private void retire(String persistenceId, LogSlot purged) {
-    slots.computeIfPresent(
-        persistenceId, (id, slot) -> slot == purged && slot.retire() ? null : slot);
+  /** Most purged or unknown IDs are never used again, so their slots would accumulate. */
+  private void retire(String persistenceId, LogSlot slot) {
+    if (slot.retire()) {
+      slots.remove(persistenceId, slot);
+    }
   }
 
   private Done remove(String persistenceId, Optional<EventLog> events) {
@@ -671,7 +692,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     private CompletableFuture<Done> lastWrite =
         CompletableFuture.completedFuture(Done.getInstance());
     private boolean isQueueing;
-    private boolean isUsed; // whether a write has used this slot
+    private boolean isUsed; // whether a change has used this slot
     private boolean isRetired;
 
     LogSlot(CompletableFuture<EventLog> opening, Executor executor) {
@@ -692,7 +713,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /**
-     * Retires this slot if its log is open and no write has used it. Returns whether it was
+     * Retires this slot if its log is open and no change has used it. Returns whether it was
      * retired.
      */
     synchronized boolean retire() {
@@ -703,16 +724,21 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return isRetired;
     }
 
+    /** Keeps this slot from being retired. Returns false if it is too late for that. */
+    synchronized boolean tryUse() {
+      isUsed = true;
+      return !isRetired;
+    }
+
     /**
      * Writes immediately on this thread if the log is open and no earlier write is queued.
      *
      * @return null if the slot is retired; the caller must then use a new slot
      */
     synchronized CompletableFuture<Done> write(CommitStage stage, LogRecord.Batch batch) {
-      if (isRetired) {
+      if (!tryUse()) {
         return null;
       }
-      isUsed = true;
       if (isIdle()) {
         lastWrite = submit(stage, opening.join(), batch);
         return lastWrite;

@@ -739,6 +739,10 @@ final class EventLog {
     return !missingFiles.isEmpty();
   }
 
+  boolean wasNeverWritten() {
+    return !lacksFiles() && view.files().isEmpty() && view.highestSequenceNr() == 0;
+  }
+
   /** Whether a missing file follows all those that the recovery has found. */
   boolean lacksItsEnd() {
     return missingFiles.stream().anyMatch(first -> first > view.highestSequenceNr());

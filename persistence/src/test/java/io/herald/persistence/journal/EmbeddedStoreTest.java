@@ -167,6 +167,23 @@ final class EmbeddedStoreTest {
   }
 
   @Test
+  void nothingOfAnUnknownIdStaysInMemoryAndItCanStillBeWritten() throws Exception {
+    try (RawStore store = open(Durability.PROCESS)) {
+      for (int i = 0; i < 100; i++) {
+        assertThat(store.highest("missing-" + i)).isZero();
+      }
+      assertThat(store.store().logCount()).isZero();
+
+      for (int i = 0; i < 100; i++) {
+        var read = store.store().highestSequenceNr("missing-" + i);
+        store.write("missing-" + i, 1, new byte[1]).join();
+        read.join();
+        assertThat(store.highest("missing-" + i)).isOne();
+      }
+    }
+  }
+
+  @Test
   void nothingOfAPurgedIdStaysInMemory() throws Exception {
     try (RawStore store = open(Durability.PROCESS)) {
       store.write("kept", 1, new byte[1]).join();
