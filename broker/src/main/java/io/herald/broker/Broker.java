@@ -112,6 +112,11 @@ public interface Broker {
   /** Deletes the topic with its channels and messages, and disconnects its consumers. */
   CompletionStage<Done> deleteTopic(TopicName topic);
 
+  /** Deletes the topic, unless the request is canceled while it waits for the topic. */
+  default CompletionStage<Done> deleteTopic(TopicName topic, Cancellation cancellation) {
+    return deleteTopic(topic);
+  }
+
   /**
    * Fetches messages from a channel for a connectionless client, which settles them with {@link
    * SettleMessages}. Like a subscription, this creates the topic and channel if necessary.
@@ -125,7 +130,11 @@ public interface Broker {
    */
   CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request);
 
-  /** Sends a query, which the partitions abandon if it is canceled. A change always completes. */
+  /**
+   * Sends a request that can be canceled. The partitions abandon a query. A {@linkplain
+   * TopicRequest#isConditional conditional} change is dropped if it still waits for its topic, and
+   * any other change completes.
+   */
   default CompletionStage<PartitionResults> ask(
       TopicName topic, TopicRequest request, Cancellation cancellation) {
     return ask(topic, request);
@@ -133,7 +142,12 @@ public interface Broker {
 
   /** Sends a request whose reply is {@link io.herald.broker.request.Applied}. */
   default CompletionStage<Done> change(TopicName topic, Change change) {
-    return ask(topic, change).thenApply(all -> Done.getInstance());
+    return change(topic, change, Cancellation.NONE);
+  }
+
+  /** The same for a request that can be canceled, as in {@link #ask}. */
+  default CompletionStage<Done> change(TopicName topic, Change change, Cancellation cancellation) {
+    return ask(topic, change, cancellation).thenApply(all -> Done.getInstance());
   }
 
   /**

@@ -625,7 +625,13 @@ public final class LocalBroker implements Broker {
 
   @Override
   public CompletionStage<Done> deleteTopic(TopicName topic) {
-    return topicRequests.change(replyTo -> new TopicsProtocol.DeleteTopic(topic, replyTo));
+    return deleteTopic(topic, Cancellation.NONE);
+  }
+
+  @Override
+  public CompletionStage<Done> deleteTopic(TopicName topic, Cancellation cancellation) {
+    return topicRequests.changeWhileAwaited(
+        cancellation, (step, replyTo) -> new TopicsProtocol.DeleteTopic(topic, step, replyTo));
   }
 
   @Override
@@ -648,7 +654,10 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<PartitionResults> ask(
       TopicName topic, TopicRequest request, Cancellation cancellation) {
-    if (request.isChange()) {
+    if (request.isConditional()) {
+      return topicRequests.changeWhileAwaited(
+          cancellation, (step, replyTo) -> new TopicsProtocol.Ask(topic, request, step, replyTo));
+    } else if (request.isChange()) {
       return topicRequests.change(replyTo -> new TopicsProtocol.Ask(topic, request, replyTo));
     } else if (cancellation.isCanceled()) {
       return CompletableFuture.failedFuture(Cancellation.error());

@@ -7,12 +7,15 @@ import akka.pattern.StatusReply;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.topic.Topics;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -50,6 +53,22 @@ final class TopicRequests {
   <T> CompletionStage<T> change(
       Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> command) {
     return ask(true, command);
+  }
+
+  /**
+   * Like {@link #change}, for a change that must not begin once nobody waits for it. The command's
+   * cancellation is signaled when the caller leaves, and before it gets any answer.
+   */
+  <T> CompletionStage<T> changeWhileAwaited(
+      Cancellation ofCaller,
+      BiFunction<Cancellation, ActorRef<StatusReply<T>>, TopicsProtocol.Command> command) {
+    if (ofCaller.isCanceled()) {
+      return CompletableFuture.failedStage(Cancellation.error());
+    }
+    Cancellation step = new Cancellation();
+    CompletionStage<T> reply = change(replyTo -> command.apply(step, replyTo));
+    ofCaller.during(reply, Cancellation.Signal.CLOSED, step::cancel);
+    return reply.whenComplete((done, failure) -> step.cancel());
   }
 
   /** Completes with the reply, or fails with a {@link BrokerException}. */

@@ -166,7 +166,7 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<Done> change(TopicName topic, Change change) {
+  public CompletionStage<Done> change(TopicName topic, Change change, Cancellation ofCaller) {
     if (change instanceof PauseTopic pause) {
       return onTopic(topic, found -> found.paused(pause.paused()));
     } else if (change instanceof EmptyTopic) {

@@ -6,11 +6,13 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.request.TopicVersion;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
+import java.util.Optional;
 import java.util.Set;
 
 /** The messages to and from the actor of a topic, which holds its configuration. */
@@ -19,9 +21,18 @@ public final class TopicProtocol {
 
   public interface Command {}
 
-  /** Sends a request to the topic and its partitions, which reply directly. */
-  public record Ask(TopicRequest request, ActorRef<PartitionReply> replyTo)
+  /**
+   * Sends a request to the topic and its partitions, which reply directly.
+   *
+   * @param ifVersion the only version of the topic that the request applies to; empty = any
+   */
+  public record Ask(
+      TopicRequest request, ActorRef<PartitionReply> replyTo, Optional<TopicVersion> ifVersion)
       implements Command, NodeMessage {
+    public Ask(TopicRequest request, ActorRef<PartitionReply> replyTo) {
+      this(request, replyTo, Optional.empty());
+    }
+
     public void refuse(BrokerException reason) {
       replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
     }
@@ -73,9 +84,18 @@ public final class TopicProtocol {
     }
   }
 
-  /** A partition that is starting on some node requests a description of the topic. */
-  public record Describe(int partition, ActorRef<Description> replyTo)
-      implements Command, NodeMessage {}
+  /**
+   * A partition that is starting on some node, or a deletion, requests a description of the topic.
+   *
+   * @param isForDeletion whether a deleted topic is described until it has been purged, which a
+   *     second reply reports
+   */
+  public record Describe(int partition, ActorRef<Description> replyTo, boolean isForDeletion)
+      implements Command, NodeMessage {
+    public Describe(int partition, ActorRef<Description> replyTo) {
+      this(partition, replyTo, false);
+    }
+  }
 
   /** Ensures that the topic's partitions are running on some node. */
   public enum Wake implements Command, NodeMessage {
@@ -103,9 +123,7 @@ public final class TopicProtocol {
     /** A publish or request is waiting. */
     WAITING,
     /** Consumers are subscribed, which is less urgent. */
-    SUBSCRIBED,
-    /** A client is waiting for the gateway to delete the topic. */
-    DELETION
+    SUBSCRIBED
   }
 
   /** Stops a gateway that no client needs, once its appends have replies. */

@@ -113,8 +113,15 @@ public final class TopicsProtocol {
     }
   }
 
-  public record DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo)
-      implements Command {}
+  /** Deletes a topic, unless the request is canceled before the topic has responded. */
+  public record DeleteTopic(
+      TopicName topic, Cancellation cancellation, ActorRef<StatusReply<Done>> replyTo)
+      implements Command {
+    /** A request that is never canceled. */
+    public DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo) {
+      this(topic, Cancellation.NONE, replyTo);
+    }
+  }
 
   /** Sends a request to an existing topic and its partitions. */
   public record Ask(

@@ -22,6 +22,8 @@ import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -97,6 +99,11 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
                   ? CompletableFuture.completedStage(preview)
                   : broker.ask(topic, new SkipLost(policy, isArchiveLost));
             });
+  }
+
+  @Override
+  public List<TopicEvent> events(TopicState topic) {
+    return isChange() ? FENCE : List.of();
   }
 
   @Override

@@ -8,6 +8,9 @@ import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.ChannelRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.TopicRequest;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Arrays;
@@ -26,6 +29,11 @@ public record UnblockKeys(ChannelName channel, long id, boolean isRetry)
 
   /** The number of keys that were unblocked in one partition. */
   public record KeysUnblocked(int count) implements PartitionResult {}
+
+  @Override
+  public List<TopicEvent> events(TopicState topic) {
+    return TopicRequest.fence(topic, channel);
+  }
 
   @Override
   public int partition() {

@@ -207,8 +207,9 @@ public final class Redrive implements DeadLetterScan.Visitor {
   private CompletionStage<?> finish(Batch batch, int partition) {
     List<Long> offsets =
         batch.letters().stream().map(each -> MessageId.offset(each.message().id())).toList();
+    var finish = new FinishDeadLetters(partition, REDRIVE, offsets);
     return BrokerException.afterStoring(
-        broker.ask(batch.deadLetterTopic(), new FinishDeadLetters(partition, REDRIVE, offsets)));
+        broker.ask(batch.deadLetterTopic(), finish, Cancellation.NONE));
   }
 
   /** Dead letters of one round that return to the same partition. */

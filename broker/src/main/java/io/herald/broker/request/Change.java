@@ -3,7 +3,9 @@ package io.herald.broker.request;
 import akka.Done;
 import akka.pattern.StatusReply;
 import io.herald.persistence.topic.PartitionOffset;
+import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
@@ -32,6 +34,11 @@ public interface Change extends TopicRequest {
     }
 
     @Override
+    public boolean isConditional() {
+      return false;
+    }
+
+    @Override
     public boolean isRetryable() {
       return from.isEmpty();
     }
@@ -57,6 +64,11 @@ public interface Change extends TopicRequest {
 
   /** Drops the messages of a topic and of its channels. */
   record EmptyTopic() implements PartitionRequest, Change {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return FENCE;
+    }
+
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
@@ -89,6 +101,11 @@ public interface Change extends TopicRequest {
   /** Drops all of a channel's messages, regardless of state. */
   record EmptyChannel(ChannelName channel) implements ChannelRequest, Change {
     @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return TopicRequest.fence(topic, channel);
+    }
+
+    @Override
     public void handle(ChannelAccess access, ReplyTarget replyTo) {
       access.empty(0, replyTo::settle);
     }
@@ -109,6 +126,11 @@ public interface Change extends TopicRequest {
 
     /** The IDs of messages that are not, or are no longer, in flight to that client. */
     public record Settled(List<Long> notInFlight) implements PartitionResult {}
+
+    @Override
+    public boolean isConditional() {
+      return false;
+    }
 
     @Override
     public int partition() {

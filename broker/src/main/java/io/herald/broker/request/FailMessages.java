@@ -47,6 +47,11 @@ public record FailMessages(
   }
 
   @Override
+  public boolean isConditional() {
+    return false;
+  }
+
+  @Override
   public int partition() {
     return MessageId.partition(ids.get(0));
   }

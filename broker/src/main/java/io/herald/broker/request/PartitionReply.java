@@ -15,6 +15,9 @@ public sealed interface PartitionReply extends NodeMessage {
    */
   record Expected(List<Integer> partitions, boolean isStored) implements PartitionReply {}
 
+  /** The topic has ignored a conditional request, because it has another version. */
+  record Outdated(TopicVersion current) implements PartitionReply {}
+
   record Answered(int partition, PartitionResult answer) implements PartitionReply {}
 
   /** A rejection from a partition or from the {@link #TOPIC}. */

@@ -161,6 +161,11 @@ public interface Reconfiguration extends Change, Retryable {
     }
 
     @Override
+    public boolean isConditional() {
+      return false;
+    }
+
+    @Override
     public boolean isRetryable() {
       return from.isEmpty();
     }
@@ -206,6 +211,11 @@ public interface Reconfiguration extends Change, Retryable {
       }
       progress(topic, values, keepsHold).ifPresent(events::add);
       return events;
+    }
+
+    @Override
+    public boolean isConditional() {
+      return false;
     }
 
     private List<TopicEvent> adopt(TopicState topic, Value value) {
@@ -262,10 +272,14 @@ public interface Reconfiguration extends Change, Retryable {
   record DeleteChannel(ChannelName channel) implements Reconfiguration {
     @Override
     public List<TopicEvent> events(TopicState topic) {
-      if (!channel.isEphemeral() && !topic.channels().contains(channel)) {
+      if (isMissingIn(topic)) {
         throw BrokerException.noChannel();
       }
-      return channel.isEphemeral() ? List.of() : List.of(new TopicEvent.ChannelDeleted(channel));
+      return channel.isEphemeral() ? FENCE : List.of(new TopicEvent.ChannelDeleted(channel));
+    }
+
+    public boolean isMissingIn(TopicState topic) {
+      return !channel.isEphemeral() && !topic.channels().contains(channel);
     }
 
     /** A late duplicate could delete a new channel with the same name. */
@@ -326,6 +340,11 @@ public interface Reconfiguration extends Change, Retryable {
       OrderingRules.requireOnePartition(topic.config().channels(), partitions);
       boolean keepsKeys = !remapsKeys && OrderingRules.ordersByKey(topic);
       return List.of(new TopicEvent.PartitionsAdded(partitions, keepsKeys));
+    }
+
+    @Override
+    public boolean isConditional() {
+      return false;
     }
 
     @Override

@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -29,6 +28,9 @@ import java.util.function.Supplier;
  * <p>If a change fails, the error states whether nothing was stored or the outcome is unknown. It
  * is unknown if a reply is missing, or if the topic or another partition has already applied its
  * part.
+ *
+ * <p>A {@linkplain TopicRequest#isConditional conditional} request is sent again whenever the topic
+ * reports another version, so its first attempt only asks for that version.
  */
 public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   private enum Timer {
@@ -43,24 +45,32 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
    * Retries while replies are missing, because a moving partition may lose a request.
    *
    * @param mayMove whether an unavailable partition may be moving to a node where it can respond
-   * @param asking sends the request, with the collector as the reply target
    */
-  public record Retry(Duration every, boolean mayMove, Consumer<ActorRef<PartitionReply>> asking) {}
+  public record Retry(Duration every, boolean mayMove) {}
+
+  /** Sends the request. It is never called after the collector has answered. */
+  public interface Sender {
+    /** Sends one attempt; {@code version} is the last that the topic has reported. */
+    void send(ActorRef<PartitionReply> collector, TopicVersion version);
+  }
 
   private final ActorRef<StatusReply<PartitionResults>> replyTo;
   private final boolean isChange;
   private final Duration timeout;
+  private final Sender sender;
   private final Optional<Retry> retry; // empty = no retries
   private final Supplier<Optional<String>> unavailable;
   private final SortedMap<Integer, PartitionResult> answers = new TreeMap<>();
   private final SortedMap<Integer, BrokerException> refusals = new TreeMap<>();
   private Expected expected; // null until the topic has forwarded the request
+  private TopicVersion version = TopicVersion.UNKNOWN;
   private boolean mayTopicHaveStored;
 
   private ReplyCollector(
       ActorContext<Object> context,
       boolean isChange,
       Duration timeout,
+      Sender sender,
       Optional<Retry> retry,
       Supplier<Optional<String>> unavailable,
       ActorRef<StatusReply<PartitionResults>> replyTo) {
@@ -70,10 +80,12 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
     this.retry = retry;
     this.unavailable = unavailable;
     this.replyTo = replyTo;
+    this.sender = sender;
+    send();
   }
 
   /**
-   * Creates a collector for one request.
+   * Creates a collector, which sends one request.
    *
    * @param retry empty if the request must not be repeated
    * @param unavailable why it has become pointless to wait; empty if it has not
@@ -81,6 +93,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   public static Behavior<PartitionReply> create(
       boolean isChange,
       Duration timeout,
+      Sender sender,
       Optional<Retry> retry,
       Supplier<Optional<String>> unavailable,
       ActorRef<StatusReply<PartitionResults>> replyTo) {
@@ -93,15 +106,16 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
                       retry.ifPresent(
                           it -> timers.startTimerWithFixedDelay(Timer.ASK_AGAIN, it.every()));
                       return new ReplyCollector(
-                          context, isChange, timeout, retry, unavailable, replyTo);
+                          context, isChange, timeout, sender, retry, unavailable, replyTo);
                     }))
         .narrow();
   }
 
-  /** Creates a collector for a request that is not retried. */
+  /** Creates a collector for a request that the caller sends, once and unconditionally. */
   public static Behavior<PartitionReply> create(
       boolean isChange, Duration timeout, ActorRef<StatusReply<PartitionResults>> replyTo) {
-    return create(isChange, timeout, Optional.empty(), Optional::empty, replyTo);
+    return create(
+        isChange, timeout, (collector, version) -> {}, Optional.empty(), Optional::empty, replyTo);
   }
 
   @Override
@@ -116,7 +130,10 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
           .orElse(this);
     } else if (message == Timer.ASK_AGAIN) {
       mayTopicHaveStored = true; // the reply to the last attempt may have been lost
-      retry.orElseThrow().asking().accept(getContext().getSelf().narrow());
+      send();
+    } else if (message instanceof PartitionReply.Outdated outdated) {
+      version = outdated.current();
+      send();
     } else if (message instanceof Expected told) {
       expected = told;
       mayTopicHaveStored |= told.isStored(); // a retry has nothing more to store
@@ -125,8 +142,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
       refusals.remove(answered.partition()); // it succeeded on retry
     } else if (message instanceof Refused refused) {
       if (refused.partition() == PartitionReply.TOPIC) {
-        boolean mayPass = retry.isPresent() && refused.reason().reason() == Reason.NOT_AVAILABLE;
-        return mayPass ? this : end(refusal(refused.reason()));
+        return onRefusedByTopic(refused.reason());
       }
       if (!answers.containsKey(refused.partition())) {
         refusals.merge(
@@ -136,6 +152,17 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
       }
     }
     return hasAllReplies() && !isAnyMoving() ? end(outcome()) : this;
+  }
+
+  private void send() {
+    sender.send(getContext().getSelf().narrow(), version);
+  }
+
+  /** NOT_AVAILABLE can also stand for one unreachable partition, while others apply the change. */
+  private Behavior<Object> onRefusedByTopic(BrokerException reason) {
+    boolean isUndelivered = reason.reason() == Reason.NOT_AVAILABLE;
+    mayTopicHaveStored |= isUndelivered && !version.equals(TopicVersion.UNKNOWN);
+    return isUndelivered && retry.isPresent() ? this : end(refusal(reason));
   }
 
   private boolean hasAllReplies() {

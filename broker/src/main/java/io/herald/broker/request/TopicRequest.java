@@ -1,9 +1,11 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
+import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.stream.IntStream;
 
@@ -12,6 +14,17 @@ import java.util.stream.IntStream;
  * at all.
  */
 public interface TopicRequest extends NodeMessage {
+  /**
+   * The events of a request that could affect newer messages if it arrived late. They only raise
+   * the revision, so that the topic and its partitions reject all earlier attempts.
+   */
+  List<TopicEvent> FENCE = List.of(new TopicEvent.TopicConfigured(SettingValues.NONE));
+
+  /** The {@link #FENCE}, unless the topic knows that the channel does not exist. */
+  static List<TopicEvent> fence(TopicState topic, ChannelName channel) {
+    return channel.isEphemeral() || topic.channels().contains(channel) ? FENCE : List.of();
+  }
+
   /**
    * The events that the topic stores before its partitions see the request.
    *
@@ -31,6 +44,15 @@ public interface TopicRequest extends NodeMessage {
    */
   default boolean isChange() {
     return false;
+  }
+
+  /**
+   * Whether the request applies only to the {@link TopicVersion} that its sender has seen while the
+   * caller was still waiting. A late attempt then cannot affect a topic or channel that was created
+   * afterward. Changes are exempt only if they merely add something, or name one delivery.
+   */
+  default boolean isConditional() {
+    return isChange();
   }
 
   /**

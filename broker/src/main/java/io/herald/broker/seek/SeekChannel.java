@@ -8,6 +8,7 @@ import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.SeekResult;
+import io.herald.broker.request.TopicRequest;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
@@ -34,7 +35,7 @@ public record SeekChannel(
     if (partition == ALL && topic.spec().indexes().length != destinations.size()) {
       throw BrokerException.notStored("partitions were added during the seek; try again");
     }
-    return List.of();
+    return isChange() ? TopicRequest.fence(topic, channel) : List.of();
   }
 
   @Override

@@ -16,7 +16,6 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.PartitionResults;
@@ -52,7 +51,6 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -190,13 +188,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   }
 
   @Override
-  public void ask(TopicName name, TopicProtocol.Ask ask) {
-    tell(name, ask);
-  }
-
-  @Override
-  public ReplyCollector.Retry retry(Consumer<ActorRef<PartitionReply>> asking) {
-    return new ReplyCollector.Retry(RETRY_INTERVAL, isShared(), asking);
+  public ReplyCollector.Retry retry() {
+    return new ReplyCollector.Retry(RETRY_INTERVAL, isShared());
   }
 
   @Override
@@ -229,8 +222,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   private void wake(
       ActorContext<?> loader, TopicName topic, ActorRef<StatusReply<PartitionResults>> replyTo) {
     TopicRequest request = isShared() ? new AwaitPartition(0) : new AwaitChannels();
-    Consumer<ActorRef<PartitionReply>> asking =
-        collector -> {
+    ReplyCollector.Sender sender =
+        (collector, anyVersion) -> {
           tell(topic, TopicProtocol.Wake.INSTANCE);
           tell(topic, new TopicProtocol.Ask(request, collector));
         };
@@ -240,10 +233,9 @@ public final class Shards implements Topics.Router, Topic.Host {
         .ifPresentOrElse(
             reason -> replyTo.tell(StatusReply.error(reason)),
             () ->
-                asking.accept(
-                    loader.spawnAnonymous(
-                        ReplyCollector.create(
-                            false, TIMEOUT, Optional.of(retry(asking)), unavailable, replyTo))));
+                loader.spawnAnonymous(
+                    ReplyCollector.create(
+                        false, TIMEOUT, sender, Optional.of(retry()), unavailable, replyTo)));
   }
 
   @Override
@@ -251,8 +243,8 @@ public final class Shards implements Topics.Router, Topic.Host {
     host.tell(command);
   }
 
-  /** Sends a {@link NodeMessage} to a topic on any node, and starts it if necessary. */
-  void tell(TopicName topic, TopicProtocol.Command command) {
+  @Override
+  public void tell(TopicName topic, TopicProtocol.Command command) {
     host.tell(new ShardHost.Envelope(TopicOrPartition.of(topic), (NodeMessage) command, 0));
   }
 

@@ -87,7 +87,6 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private boolean areRequestsUrgent;
   private Optional<Topics.Creation> creation; // if empty, a missing topic is treated as deleted
   private boolean isOpen; // as last reported
-  private boolean isDeleting;
   private boolean isReleased; // only waits for its proxies
   private int proxies;
 
@@ -160,8 +159,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     } else if (message instanceof ConsumerEnded ended) {
       unlocated.removeIf(each -> each.consumer().connection().equals(ended.connection()));
     } else if (message instanceof Demand more) {
-      isDeleting |= more == Demand.DELETION;
-      demand = demand == Demand.WAITING || isDeleting ? Demand.WAITING : more;
+      demand = demand == Demand.WAITING ? Demand.WAITING : more;
     } else if (message instanceof TopicProtocol.Subscribe subscribe) {
       subscribe(subscribe);
     } else if (message == TopicProtocol.Release.INSTANCE) {
@@ -215,13 +213,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
                   .orElseGet(
                       () ->
                           new TopicProtocol.Attach(false, TopicSpec.UNSPECIFIED, self.narrow()))));
-    } else if (isDeleting) {
-      missing.add(
-          new Request(TopicOrPartition.of(name), new TopicProtocol.Delete(latest.incarnation())));
     }
     partitions.forEach(
         (index, route) -> {
-          if (route == null && !isDeleting && !awaitsTopic(index)) {
+          if (route == null && !awaitsTopic(index)) {
             missing.add(
                 new Request(
                     TopicOrPartition.of(name, index),

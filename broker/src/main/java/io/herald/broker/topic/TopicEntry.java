@@ -6,18 +6,11 @@ import io.herald.persistence.topic.TopicSpec;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * The state of a topic in {@link Topics}, with the callers that wait for it.
- *
- * <pre>
- * OPENING ◄──► OPEN ──delete──► CLOSING ──► (removed)
- * </pre>
- */
+/** The state of a topic in {@link Topics}, with the callers that wait for it. */
 final class TopicEntry {
   enum Phase {
     OPENING,
-    OPEN,
-    CLOSING
+    OPEN
   }
 
   final ActorRef<TopicProtocol.Command> gateway;

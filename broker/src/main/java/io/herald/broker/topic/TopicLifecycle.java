@@ -12,6 +12,7 @@ import io.herald.broker.api.TopicProtocol.Converged;
 import io.herald.broker.api.TopicProtocol.Delete;
 import io.herald.broker.api.TopicProtocol.Describe;
 import io.herald.broker.api.TopicProtocol.Described;
+import io.herald.broker.api.TopicProtocol.Description;
 import io.herald.broker.api.TopicProtocol.GatewayConverged;
 import io.herald.broker.api.TopicProtocol.Gone;
 import io.herald.broker.api.TopicProtocol.Leave;
@@ -26,8 +27,10 @@ import io.herald.broker.request.Change.OpenChannels;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.request.TopicVersion;
 import io.herald.config.ChannelSettings;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.topic.SettingValues;
@@ -74,7 +77,7 @@ import java.util.stream.IntStream;
  * DELETING  Stored, Timer.RESEND     DELETING  send the state
  *           all partitions Converged PURGING   hold
  * PURGING   Held                     PURGING   purge the topic's log
- *           Purged                   STOPPED   tell the gateways that the topic is Gone
+ *           Purged                   STOPPED   tell the gateways and deletions that it is gone
  * any       Leave                    STOPPED   once no write or purge is in progress
  * </pre>
  *
@@ -88,10 +91,13 @@ import java.util.stream.IntStream;
  *
  * <p><b>A deletion during a start</b> therefore needs no rule. The client's request waits in {@link
  * Topics} until its gateway has reached the topic and its partitions, and fails if that takes too
- * long. The gateway then repeats Delete, with the topic's incarnation, until it is told Gone. If
- * the topic is LOADING again by then, the command waits in the host. If it is CREATING, the command
- * is for an earlier incarnation and is ignored. A partition that is still starting gets the deleted
- * state once it has started, and the topic stays DELETING until then, even across a crash.
+ * long. Its {@link TopicDeletion} then repeats Delete, with the topic's incarnation. If the topic
+ * is LOADING again by then, the command waits in the host. If it is CREATING, the command is for an
+ * earlier incarnation and is ignored. A partition that is still starting gets the deleted state
+ * once it has started, and the topic stays DELETING until then, even across a crash.
+ *
+ * <p><b>Late requests.</b> A conditional request is checked when its turn comes, not when it
+ * arrives, because it could otherwise wait behind its own retry.
  *
  * <p><b>Failed writes.</b> A repair, creation, deletion or purge is repeated until it succeeds. The
  * caller of any other change learns that its outcome is unknown, and the topic adopts what the
@@ -202,6 +208,7 @@ final class TopicLifecycle {
   private final Node node;
   private final Convergence convergence = new Convergence();
   private final Set<Command> changes = new LinkedHashSet<>(); // without their retries
+  private final Set<ActorRef<Description>> deletions = new LinkedHashSet<>(); // await the purge
   private List<Effect> effects = new ArrayList<>();
 
   private Phase phase = Phase.LOADING;
@@ -277,6 +284,8 @@ final class TopicLifecycle {
       onDelete(delete);
     } else if (input instanceof Purged) {
       onPurged();
+    } else if (input instanceof Describe describe && describe.isForDeletion()) {
+      describeForDeletion(describe);
     } else if (input instanceof Describe describe) {
       onDescribe(describe);
     } else if (input instanceof Converged report) {
@@ -324,7 +333,8 @@ final class TopicLifecycle {
     write = null;
     if (result.state().isPresent()) {
       adopt(result.state().get());
-      done.caller().ifPresent(ask -> askPartitions(ask, true, true));
+      done.caller()
+          .ifPresent(ask -> askPartitions(ask, true, !done.events().equals(TopicRequest.FENCE)));
       return;
     }
     done.caller().ifPresent(this::refuseUnconfirmed);
@@ -493,6 +503,18 @@ final class TopicLifecycle {
   }
 
   private void execute(Ask ask) {
+    TopicVersion version = TopicVersion.of(state);
+    if (!ask.ifVersion().orElse(version).equals(version)) {
+      effects.add(new Send<>(ask.replyTo(), new PartitionReply.Outdated(version)));
+    } else if (ask.request() instanceof DeleteChannel delete && delete.isMissingIn(state)) {
+      // The partitions answer, because an earlier deletion may not have reached them all.
+      apply(new Ask(new PartitionRequest.AwaitChannel(delete.channel()), ask.replyTo()));
+    } else {
+      apply(ask);
+    }
+  }
+
+  private void apply(Ask ask) {
     List<TopicEvent> events = ask.request().events(state);
     TopicSpec spec = specAfter(events);
     if (name.isEphemeral() && spec.indexes().length > 1) {
@@ -569,6 +591,22 @@ final class TopicLifecycle {
     phase = Phase.STOPPED;
     effects.add(new Announce(TopicState.NONE));
     tellGateways(Gone.INSTANCE);
+    deletions.forEach(each -> effects.add(new Send<>(each, NotDescribed.INSTANCE)));
+  }
+
+  /** A deletion is complete only when no partition can accept another message. */
+  private void describeForDeletion(Describe describe) {
+    if (!node.isLeader() || changes.size() + deletions.size() >= CHANGES_MAX) {
+      return; // the sender repeats it
+    } else if (phase == Phase.OPEN && changes.contains(new Delete(state.incarnation()))) {
+      changes.add(describe);
+      return;
+    } else if (phase == Phase.DELETING || phase == Phase.PURGING) {
+      deletions.add(describe.replyTo());
+    }
+    boolean exists = state.phase() != TopicState.Phase.NONE;
+    effects.add(
+        new Send<>(describe.replyTo(), exists ? new Described(state) : NotDescribed.INSTANCE));
   }
 
   // ---- convergence

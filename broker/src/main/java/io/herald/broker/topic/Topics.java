@@ -90,11 +90,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     Behavior<TopicProtocol.Command> gateway(
         TopicName name, Optional<Creation> creation, ActorRef<Command> topics);
 
-    /** Sends a request to a topic on any node. Thread-safe. */
-    void ask(TopicName name, TopicProtocol.Ask ask);
+    /** Sends a command to a topic on any node, and starts it if necessary. Thread-safe. */
+    void tell(TopicName name, TopicProtocol.Command command);
 
     /** How a request is repeated while its replies are missing. */
-    Retry retry(Consumer<ActorRef<PartitionReply>> asking);
+    Retry retry();
 
     /** The time that a caller has for its wait and its reply together. */
     Duration timeout(boolean isChange);
@@ -112,7 +112,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     private final Consumer<BrokerException> onRefused;
     private final long sinceTick = ticks;
     private Consumer<TopicEntry> onOpen;
-    private Runnable onDeleted; // null unless it is deleting the topic
+    private Runnable onMissing;
     private Optional<Creation> creation = Optional.empty();
     private Duration timeout = router.timeout(true);
     private boolean mayBeStored; // so a timeout leaves its outcome unknown
@@ -123,6 +123,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     private Caller(TopicName topic, Consumer<BrokerException> onRefused) {
       this.topic = topic;
       this.onRefused = onRefused;
+      this.onMissing = () -> onRefused.accept(BrokerException.noTopic());
     }
 
     private Caller creating(TopicSpec spec, boolean mayUseReserve) {
@@ -269,10 +270,6 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       entry.used();
       if (entry.phase == Phase.OPEN) {
         caller.onOpen.accept(entry);
-      } else if (entry.phase == Phase.CLOSING
-          && caller.creation.isEmpty()
-          && caller.onDeleted == null) {
-        caller.onRefused.accept(BrokerException.noTopic());
       } else {
         if (entry.waiting.isEmpty()) {
           entry.gateway.tell(Demand.WAITING);
@@ -296,10 +293,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     if (isDraining) {
       return Optional.of(EXITING);
     } else if (caller.timeLeft().toMillis() <= 0) {
-      return Optional.of(
-          entry != null && entry.phase == Phase.CLOSING
-              ? "the topic is still being deleted"
-              : "no partition of the topic is reachable");
+      return Optional.of("no partition of the topic is reachable");
     } else if (entry == null) {
       return directory.unavailableReason(caller.topic);
     } else if (entry.waiting.size() >= WAITING_MAX) {
@@ -314,7 +308,6 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       case OPEN ->
           Optional.ofNullable(caller.partitions)
               .flatMap(it -> directory.unavailableReason(caller.topic, it.apply(entry.spec)));
-      case CLOSING -> directory.unavailableReason(caller.topic, entry.spec.indexes());
     };
   }
 
@@ -439,23 +432,46 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private void onDelete(DeleteTopic delete) {
     Caller caller = caller(delete.topic(), delete.replyTo());
+    caller.onMissing = () -> delete(delete, caller, () -> {}); // its deletion may be incomplete
     caller
         .needing(TopicSpec::indexes)
-        .whenOpen(
-            entry -> {
-              shared.directory().remove(delete.topic());
-              entry.phase = Phase.CLOSING;
-              entry.gateway.tell(Demand.DELETION);
-              caller.mayBeStored = true;
-              caller.onDeleted = () -> delete.replyTo().tell(StatusReply.ack());
-              admit(caller);
-            });
+        .whenOpen(entry -> delete(delete, caller, () -> close(delete.topic(), entry)));
+  }
+
+  private void delete(DeleteTopic delete, Caller caller, Runnable onDeleted) {
+    ActorRef<Command> self = getContext().getSelf();
+    Consumer<StatusReply<Done>> answer =
+        reply -> {
+          if (reply.isSuccess()) {
+            onDeleted.run();
+          }
+          delete.replyTo().tell(reply);
+        };
+    getContext()
+        .spawnAnonymous(
+            TopicDeletion.create(
+                delete,
+                caller.timeLeft(),
+                router,
+                shared.directory(),
+                reply -> self.tell(new Resumed(() -> answer.accept(reply)))));
+  }
+
+  /**
+   * The caller's next request must not find the deleted topic, even if the gateway's notice is
+   * late.
+   */
+  private void close(TopicName name, TopicEntry deleted) {
+    if (deleted.equals(entries.get(name))) {
+      deleted.gateway.<Object>unsafeUpcast().tell(TopicProtocol.Gone.INSTANCE);
+      onClosed(name, remove(name));
+    }
   }
 
   private void onFindSpec(FindSpec find) {
     Consumer<TopicEntry> reply = entry -> find.replyTo().tell(StatusReply.success(entry.spec));
     TopicEntry known = entries.get(find.topic());
-    if (known != null && known.hasOpened() && known.phase != Phase.CLOSING) {
+    if (known != null && known.hasOpened()) {
       reply.accept(known);
     } else {
       caller(find.topic(), find.replyTo()).whenOpen(reply);
@@ -471,12 +487,13 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void send(Ask ask, TopicEntry entry, Duration timeout, boolean isRetried) {
-    Consumer<ActorRef<PartitionReply>> asking =
-        replyTo -> {
+    ReplyCollector.Sender sender =
+        (replyTo, version) -> {
           if (ask.cancellation().isCanceled()) {
             replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, Cancellation.error()));
           } else {
-            router.ask(ask.topic(), new TopicProtocol.Ask(ask.request(), replyTo));
+            var ifVersion = Optional.of(version).filter(any -> ask.request().isConditional());
+            router.tell(ask.topic(), new TopicProtocol.Ask(ask.request(), replyTo, ifVersion));
           }
         };
     int[] required = ask.request().requiredPartitions(entry.spec);
@@ -486,14 +503,14 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
                 ReplyCollector.create(
                     ask.request().isChange(),
                     timeout,
-                    isRetried ? Optional.of(router.retry(asking)) : Optional.empty(),
+                    sender,
+                    isRetried ? Optional.of(router.retry()) : Optional.empty(),
                     () -> shared.directory().unavailableReason(ask.topic(), required),
                     ask.replyTo()));
-    asking.accept(collector);
-    if (ask.request() instanceof PartitionRequest query) {
+    if (ask.request() instanceof PartitionRequest query && !query.isChange()) {
       // The collector still waits for the replies, so the query's memory stays reserved until then.
       var cancel = new TopicProtocol.Ask(new PartitionRequest.Cancel(query.partition()), collector);
-      ask.cancellation().on(Signal.CLOSED, () -> router.ask(ask.topic(), cancel));
+      ask.cancellation().on(Signal.CLOSED, () -> router.tell(ask.topic(), cancel));
     }
   }
 
@@ -642,8 +659,6 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (report instanceof NotCreated refused) {
       var error = BrokerException.notStored(refused.reason());
       remove(name).takeWaiting().forEach(caller -> caller.onRefused.accept(error));
-    } else if (entry.phase == Phase.CLOSING) {
-      return; // the gateway repeats the deletion
     } else if (report instanceof Opened opened) {
       onOpened(entry, opened.topic());
     } else if (report instanceof OpenRefused refused) {
@@ -690,12 +705,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private void onClosed(TopicName name, TopicEntry entry) {
     shared.stats().traffic().closed(name);
     for (Caller caller : entry.takeWaiting()) {
-      if (caller.onDeleted != null) {
-        caller.onDeleted.run();
-      } else if (caller.creation.isPresent() || entry.hasOpened()) {
+      if (caller.creation.isPresent() || entry.hasOpened()) {
         admit(caller);
       } else {
-        caller.onRefused.accept(BrokerException.noTopic());
+        caller.onMissing.run();
       }
     }
   }

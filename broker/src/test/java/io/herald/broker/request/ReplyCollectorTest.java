@@ -15,6 +15,7 @@ import io.herald.broker.request.PartitionReply.Expected;
 import io.herald.broker.request.PartitionReply.Refused;
 import io.herald.broker.request.ReplyCollector.Retry;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -154,6 +155,28 @@ class ReplyCollectorTest {
     }
   }
 
+  /** The rejection may stand for one partition, and overtake the topic's reply. */
+  @Test
+  void anUndeliveredChangeHasAnUnknownOutcomeOnceItCarriesTheTopicsVersion() {
+    TestInbox<StatusReply<PartitionResults>> answer = TestInbox.create();
+    List<TopicVersion> sent = new ArrayList<>();
+    var collector =
+        BehaviorTestKit.create(
+            ReplyCollector.create(
+                true,
+                Duration.ofMinutes(1),
+                (to, version) -> sent.add(version),
+                Optional.empty(),
+                Optional::empty,
+                answer.getRef()));
+    collector.run(new PartitionReply.Outdated(new TopicVersion(7, 3)));
+    collector.run(refused(PartitionReply.TOPIC, Reason.NOT_AVAILABLE));
+
+    assertThat(sent).containsExactly(TopicVersion.UNKNOWN, new TopicVersion(7, 3));
+    assertThat(((BrokerException) answer.receiveMessage().getError()).reason())
+        .isEqualTo(Reason.OUTCOME_UNKNOWN);
+  }
+
   @Test
   void lostRequestsAreRetriedAndEachReplyCountsOnce() {
     ActorTestKit kit = ActorTestKit.create();
@@ -165,12 +188,14 @@ class ReplyCollectorTest {
               ReplyCollector.create(
                   true,
                   Duration.ofMinutes(1),
-                  Optional.of(new Retry(Duration.ofMillis(50), true, asked.ref()::tell)),
+                  (to, version) -> asked.ref().tell(to),
+                  Optional.of(new Retry(Duration.ofMillis(50), true)),
                   Optional::empty,
                   answer.ref()));
       collector.tell(refused(PartitionReply.TOPIC, Reason.NOT_AVAILABLE)); // it is moving
       collector.tell(new Expected(List.of(0, 1), false));
       collector.tell(answered(1)); // partition 0 did not receive the request
+      asked.receiveMessage(Duration.ofSeconds(20));
       ActorRef<PartitionReply> again = asked.receiveMessage(Duration.ofSeconds(20));
       again.tell(new Expected(List.of(0, 1), false));
       again.tell(answered(1));

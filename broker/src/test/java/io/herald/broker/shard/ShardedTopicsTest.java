@@ -32,6 +32,8 @@ import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.capacity.TopicHeap;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
+import io.herald.broker.inspect.SkipLost;
+import io.herald.broker.inspect.UnblockKeys;
 import io.herald.broker.partition.PartitionActivity;
 import io.herald.broker.partition.RevocableOwnership;
 import io.herald.broker.partition.SimulatedDisk;
@@ -39,7 +41,11 @@ import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change.EmptyChannel;
+import io.herald.broker.request.Change.EmptyTopic;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionReply;
@@ -58,6 +64,8 @@ import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.request.TopicVersion;
+import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
@@ -84,6 +92,7 @@ import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -358,6 +367,53 @@ class ShardedTopicsTest {
       expectApplied(new PauseChannel(ARCHIVE, true));
       assertThat(shards.partitions()).isOne();
     }
+  }
+
+  @Test
+  void everyEarlierAttemptIsOutdatedOnceItsRetryIsAnswered() {
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(2), replyTo));
+    var ephemeral = new ChannelName("passing#ephemeral");
+    var rewind = new MoveChannel.Destination(0, 0, MoveChannel.Direction.BACKWARD);
+    TestProbe<PartitionReply> replies = kit.createTestProbe();
+    for (TopicRequest request :
+        List.of(
+            new EmptyTopic(),
+            new EmptyChannel(ARCHIVE),
+            new EmptyChannel(ephemeral),
+            new SeekChannel(ARCHIVE, 0, List.of(rewind), DiscardPolicy.REFUSE),
+            new SkipLost(DiscardPolicy.REFUSE, false),
+            new UnblockKeys(ARCHIVE, MessageId.NONE, false),
+            new PauseChannel(ARCHIVE, true),
+            new DeleteChannel(ephemeral),
+            new DeleteChannel(ARCHIVE))) {
+      expectApplied(new CreateChannel(ARCHIVE, List.of()));
+      Await.until("the topic is settled", () -> !state().origin(ARCHIVE).isPending());
+      var seen = Optional.of(TopicVersion.of(state()));
+      assertThat(request.isConditional()).isTrue();
+      var unused = answer(request);
+
+      shards.tell(ORDERS, new TopicProtocol.Ask(request, replies.ref(), seen));
+      replies.expectMessageClass(PartitionReply.Outdated.class, TIMEOUT);
+    }
+  }
+
+  @Test
+  void aRemovalIsDroppedIfItsClientLeavesWhileItWaitsForTheTopic() {
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    Cancellation client = new Cancellation();
+    TestProbe<StatusReply<Done>> ofTopic = kit.createTestProbe();
+    TestProbe<StatusReply<PartitionResults>> ofChannel = kit.createTestProbe();
+    topics.tell(new TopicsProtocol.DeleteTopic(ORDERS, client, ofTopic.ref()));
+    topics.tell(
+        new TopicsProtocol.Ask(ORDERS, new DeleteChannel(ARCHIVE), client, ofChannel.ref()));
+    client.cancel();
+    leadership.elect();
+
+    expectReason(ofTopic.receiveMessage(TIMEOUT), Reason.NOT_STORED);
+    expectReason(ofChannel.receiveMessage(TIMEOUT), Reason.NOT_STORED);
+    assertThat(state().channels()).contains(ARCHIVE);
   }
 
   @Test

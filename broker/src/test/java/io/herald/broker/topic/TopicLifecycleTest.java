@@ -18,14 +18,18 @@ import io.herald.broker.api.TopicProtocol.Gone;
 import io.herald.broker.api.TopicProtocol.Notice;
 import io.herald.broker.api.TopicProtocol.PartitionIdle;
 import io.herald.broker.api.TopicProtocol.Wake;
+import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.ExpandTopic;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.request.TopicVersion;
 import io.herald.broker.topic.TopicLifecycle.Effect;
 import io.herald.broker.topic.TopicLifecycle.Phase;
+import io.herald.broker.topic.TopicLifecycle.Send;
 import io.herald.broker.topic.TopicLifecycle.Timer;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.topic.TopicEvent;
@@ -137,6 +141,45 @@ class TopicLifecycleTest {
     assertThat(world.stored.channels()).contains(CHANNEL);
     world.reportUnused(0);
     assertThat(world.stored.channels()).isEmpty();
+  }
+
+  /** It would otherwise empty the topic after the retry has been answered. */
+  @Test
+  void anAttemptThatWaitsBehindItsRetryIsOutdated() {
+    World world = open();
+    var version = Optional.of(TopicVersion.of(world.stored));
+    ActorRef<PartitionReply> first = TestInbox.<PartitionReply>create("first").getRef();
+    assertThat(world.topic.on(new Ask(new EmptyTopic(), ANY.narrow(), version)))
+        .containsExactly(new TopicLifecycle.Store(TopicRequest.FENCE));
+    assertThat(world.topic.on(new Ask(new EmptyTopic(), first, version))).isEmpty();
+
+    TopicState fenced = world.stored.apply(TopicRequest.FENCE.get(0));
+    assertThat(world.topic.on(new TopicLifecycle.Stored(Optional.of(fenced))))
+        .endsWith(new Send<>(first, new PartitionReply.Outdated(TopicVersion.of(fenced))));
+  }
+
+  /** Such a partition would accept messages, and then purge them. */
+  @Test
+  void aDeletionIsNotConfirmedWhileAPartitionLacksIt() {
+    World world = open();
+    TopicState deleted = world.stored.apply(TopicEvent.TopicDeleted.INSTANCE);
+    TopicLifecycle topic = world.topic;
+    topic.on(new Delete(deleted.incarnation()));
+    topic.on(new TopicLifecycle.Stored(Optional.of(deleted)));
+    topic.on(new Converged(0, deleted.incarnation(), deleted.revision(), Set.of()));
+
+    assertThat(topic.on(new Describe(0, ANY.narrow(), true)))
+        .containsExactly(new Send<>(ANY, new TopicProtocol.Described(deleted)));
+    topic.on(new Converged(1, deleted.incarnation(), deleted.revision(), Set.of()));
+    assertThat(topic.on(new TopicLifecycle.Purged()))
+        .endsWith(new Send<>(ANY, TopicProtocol.NotDescribed.INSTANCE));
+  }
+
+  /** One that still has the channel would give it the messages that are meant for the next one. */
+  @Test
+  void onlyThePartitionsReportThatAChannelToDeleteIsMissing() {
+    assertThat(open().topic.on(new Ask(new DeleteChannel(CHANNEL), ANY.narrow())))
+        .startsWith(new Send<>(ANY, new PartitionReply.Expected(List.of(0, 1), false)));
   }
 
   private World open() {

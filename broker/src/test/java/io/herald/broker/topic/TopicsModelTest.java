@@ -48,7 +48,9 @@ import io.herald.config.Settings;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.replicated.status.PeerDisks;
+import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -72,7 +74,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.BiFunction;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -239,7 +240,7 @@ class TopicsModelTest {
       if (!isDraining) {
         assertThat(directory.find(name) != null)
             .as("whether topic %s can be used", name)
-            .isEqualTo(all.stream().anyMatch(topic -> topic.isOpen && !topic.isDeleting));
+            .isEqualTo(all.stream().anyMatch(topic -> topic.isOpen));
       }
     }
   }
@@ -341,13 +342,29 @@ class TopicsModelTest {
     }
 
     @Override
-    public void ask(TopicName name, TopicProtocol.Ask ask) {
-      running.stream().filter(each -> each.name.equals(name)).forEach(it -> it.commands.add(ask));
+    public void tell(TopicName name, TopicProtocol.Command command) {
+      if (command instanceof TopicProtocol.Describe describe) {
+        late.add(() -> describe.replyTo().tell(description(name)));
+      } else if (command instanceof TopicProtocol.Delete) {
+        store.replace(name, Stored.YES, Stored.HALF_DELETED);
+      } else {
+        running.stream().filter(it -> it.name.equals(name)).forEach(it -> it.commands.add(command));
+      }
+    }
+
+    private TopicProtocol.Description description(TopicName name) {
+      if (store.get(name) == Stored.YES) {
+        var created = new TopicEvent.TopicCreated(1, TopicSpec.of(1));
+        return new TopicProtocol.Described(TopicState.NONE.apply(created));
+      }
+      store.put(name, Stored.NO);
+      closed.add(name);
+      return TopicProtocol.NotDescribed.INSTANCE;
     }
 
     @Override
-    public ReplyCollector.Retry retry(Consumer<ActorRef<PartitionReply>> asking) {
-      return new ReplyCollector.Retry(Duration.ofSeconds(3), true, asking);
+    public ReplyCollector.Retry retry() {
+      return new ReplyCollector.Retry(Duration.ofSeconds(3), true);
     }
 
     @Override
@@ -385,7 +402,6 @@ class TopicsModelTest {
     private final Deque<Object> commands = new ArrayDeque<>();
     private ActorRef<Object> actor;
     boolean isOpen;
-    boolean isDeleting;
     boolean isReleased;
 
     SimulatedTopic(TopicName name, boolean mayCreate) {
@@ -400,10 +416,10 @@ class TopicsModelTest {
             if (command.equals(END)) {
               return Behaviors.stopped();
             }
-            if (command == TopicProtocol.Release.INSTANCE) {
+            if (command == TopicProtocol.Release.INSTANCE
+                || command == TopicProtocol.Gone.INSTANCE) {
               isReleased = true;
-            } else if (!(command instanceof TopicProtocol.Demand)
-                || command == TopicProtocol.Demand.DELETION) {
+            } else if (!(command instanceof TopicProtocol.Demand)) {
               commands.add(command);
             }
             return Behaviors.same();
@@ -420,9 +436,7 @@ class TopicsModelTest {
         end("is released");
       } else if (dice < 4) {
         end("fails");
-      } else if (isDeleting
-          || stored == Stored.HALF_DELETED
-          || (stored == Stored.NO && !mayCreate && !isOpen)) {
+      } else if (stored == Stored.HALF_DELETED || (stored == Stored.NO && (isOpen || !mayCreate))) {
         close();
       } else if (!isOpen) {
         open(dice);
@@ -457,10 +471,7 @@ class TopicsModelTest {
           .append(" handles ")
           .append(command.getClass().getSimpleName())
           .append(',');
-      if (command == TopicProtocol.Demand.DELETION) {
-        isDeleting = true;
-        store.put(name, Stored.HALF_DELETED);
-      } else if (command instanceof TopicProtocol.Ask ask) {
+      if (command instanceof TopicProtocol.Ask ask) {
         ask.replyTo().tell(new PartitionReply.Expected(List.of(0), true));
         late.add(() -> ask.replyTo().tell(new PartitionReply.Answered(0, Applied.INSTANCE)));
       } else if (command instanceof TopicProtocol.Subscribe subscribe) {

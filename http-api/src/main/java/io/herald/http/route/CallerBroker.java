@@ -41,15 +41,18 @@ import java.util.stream.Stream;
  * channel's dead-letter topic. {@link #stats} is not filtered.
  *
  * <p>The queries of a GET request end when its client leaves. Those of other requests do not,
- * because a change must not stop halfway.
+ * because a change must not stop halfway. A conditional change does not begin after that, because
+ * the client may have retried it and created something new.
  */
 public final class CallerBroker implements Broker {
   private final Broker broker;
   private final Caller caller;
-  private final Cancellation ofQueries;
+  private final Cancellation ofClient;
+  private final boolean isQuery;
 
-  private CallerBroker(Broker broker, Caller caller, Cancellation ofQueries) {
-    this.ofQueries = ofQueries;
+  private CallerBroker(Broker broker, Caller caller, Cancellation ofClient, boolean isQuery) {
+    this.ofClient = ofClient;
+    this.isQuery = isQuery;
     this.broker = broker;
     this.caller = caller;
   }
@@ -60,7 +63,8 @@ public final class CallerBroker implements Broker {
         new CallerBroker(
             broker,
             exchange.caller().orElse(Caller.ANONYMOUS),
-            exchange.method().equals("GET") ? exchange.cancellation() : Cancellation.NONE);
+            exchange.cancellation(),
+            exchange.method().equals("GET"));
   }
 
   private <T> CompletionStage<T> on(TopicName topic, Supplier<CompletionStage<T>> operation) {
@@ -130,7 +134,7 @@ public final class CallerBroker implements Broker {
 
   @Override
   public CompletionStage<Done> deleteTopic(TopicName topic) {
-    return on(topic, () -> broker.deleteTopic(topic));
+    return on(topic, () -> broker.deleteTopic(topic, ofClient));
   }
 
   @Override
@@ -140,12 +144,18 @@ public final class CallerBroker implements Broker {
 
   @Override
   public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
-    return on(topic, request, () -> broker.ask(topic, request, ofQueries));
+    return ask(topic, request, isQuery || request.isConditional() ? ofClient : Cancellation.NONE);
+  }
+
+  @Override
+  public CompletionStage<PartitionResults> ask(
+      TopicName topic, TopicRequest request, Cancellation cancellation) {
+    return on(topic, request, () -> broker.ask(topic, request, cancellation));
   }
 
   @Override
   public CompletionStage<Done> change(TopicName topic, Change change) {
-    return on(topic, change, () -> broker.change(topic, change));
+    return on(topic, change, () -> broker.change(topic, change, ofClient));
   }
 
   @Override

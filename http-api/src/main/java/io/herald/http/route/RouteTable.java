@@ -486,7 +486,10 @@ public class RouteTable implements HttpSite {
                 header
                     .timeoutAccess()
                     .updateHandler(
-                        late -> exchange.refusal(HttpError.timedOut(isQuery(exchange)))));
+                        late -> {
+                          exchange.cancellation().cancel(); // no further step may begin
+                          return exchange.refusal(HttpError.timedOut(isQuery(exchange)));
+                        }));
   }
 
   private static boolean isQuery(Exchange exchange) {
