@@ -29,7 +29,7 @@ final class Generator {
   /** Steps whose model assumes that nothing else runs. */
   private static final Pattern ALONE =
       Pattern.compile(
-          "settle|probe|restore|small-disk|archive|-object|-segment|republish|wait|CLS| & ");
+          "settle|probe|restore|small-disk|archive|-object|-segment|republish|wait|CLS|late=| & ");
 
   private static final Pattern NODE_FAULT =
       Pattern.compile(
@@ -63,6 +63,24 @@ final class Generator {
   private static final String FAILING_CALLS =
       "fail-disk calls={stat|stat|list|open|read|create|rename|delete|stat,open,list|all|all} error={EIO|EACCES|EMFILE}"
           + " {millis={100|1000|3000} percent={3|20|100}|millis=3000 once={1|2|3|5|8|13|{2|3|4|5}{0|1|2|3|4|5|6|7|8|9}}}";
+
+  /** An attempt arrives after its retry has been answered, and after new things were created. */
+  private static final String LATE_REQUEST =
+      Stream.of(
+              "/topic/delete T",
+              "/topic/empty T",
+              "/channel/delete T/C",
+              "/channel/empty T/C",
+              "/channel/seek T/C to=end confirm=true",
+              "/channel/seek T/C to=beginning",
+              "/channel/config T/C skip=true")
+          .map(request -> request + " late={1|2|3};" + request)
+          .collect(
+              joining(
+                  "|",
+                  "{",
+                  "};/topic/create T;/channel/create T/C;/channel/config T/C skip=;/mpub T count=3;{SUB T/C|};wait millis=1500;"
+                      + OBSERVATION));
 
   /**
    * Steps that belong together.
@@ -255,7 +273,7 @@ final class Generator {
               40,
               Store.SIMULATED_CLUSTER::equals,
               "",
-              List.of("bad-links millis={300|3000} {percent={2|20}|delay={20|700}}")),
+              List.of("bad-links millis={300|3000} {percent={2|20}|delay={20|700}}", LATE_REQUEST)),
           new Feature(
               "backups",
               15,

@@ -28,7 +28,7 @@ import java.util.function.Predicate;
 
 /**
  * Runs administrative requests, and tells the model what each may change. Options other than {@code
- * node}, {@code after} and {@code message} are the request's parameters.
+ * node}, {@code after}, {@code late} and {@code message} are the request's parameters.
  */
 final class Operator {
   private final Run run;
@@ -39,7 +39,7 @@ final class Operator {
 
   Reply request(Step step) throws Exception {
     Map<String, String> parameters = new LinkedHashMap<>(step.options());
-    parameters.keySet().removeAll(Set.of("node", "after", "message"));
+    parameters.keySet().removeAll(Set.of("node", "after", "late", "message"));
     parameters.replaceAll(
         (name, value) ->
             value.endsWith("MiB")
@@ -61,6 +61,9 @@ final class Operator {
     run.end(
         call,
         hasStages && !reply.isOk() && reply.status() != 404 ? Outcome.UNKNOWN : reply.outcome());
+    if (step.verb().matches(".*/(delete|empty|seek|setoffset|config|pause|unpause)")) {
+      run.history.answered(step.verb() + query + body, call, reply.status() == 404);
+    }
     if (step.verb().equals("/channel/redrive") && !call.isOk()) {
       run.channel(step).interrupt(call); // a later redrive may repeat some messages
     }

@@ -249,6 +249,21 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     } else {
       verbs.remove(step.verb());
     }
+    if (step.number("late", 0) > 0) {
+      delayRequest(step, isRunning);
+    }
+  }
+
+  /** With {@code late=N}, a request's messages arrive after its response, from the Nth on. */
+  private void delayRequest(Step step, boolean isRunning) {
+    if (isRunning) {
+      world.lateRequests.holdFrom(step.number("late", 0));
+      return;
+    }
+    List<Runnable> held = world.lateRequests.take();
+    situations.count("late " + step.verb(), !held.isEmpty());
+    long delay = TimeUnit.MILLISECONDS.toNanos(simulation.oneOf(1, 10, 1000, 1000));
+    clients.after(delay, () -> held.forEach(Runnable::run));
   }
 
   @Override

@@ -345,7 +345,11 @@ public final class SimulatedNode {
     Serializer serializer = serialization.findSerializerFor(message);
     String manifest = Serializers.manifestFor(serializer, message);
     byte[] bytes = serialization.serialize(message).get();
-    world.send(this, to, node -> node.receive(path, serializer.identifier(), manifest, bytes));
+    world.lateRequests.sendOrHold(
+        message,
+        () ->
+            world.send(
+                this, to, node -> node.receive(path, serializer.identifier(), manifest, bytes)));
   }
 
   private void receive(String path, int serializer, String manifest, byte[] bytes) {

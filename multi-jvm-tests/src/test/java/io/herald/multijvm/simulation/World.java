@@ -34,6 +34,8 @@ public final class World {
   /** Receives each record of a topic, manifest or cursor just before it is written. */
   public Consumer<Object> onStored = record -> {};
 
+  public final LateRequests lateRequests = new LateRequests();
+
   final SimulatedArchive.Bucket bucket;
   final List<SimulatedNode> running = new ArrayList<>();
   private final Map<List<SimulatedNode>, Link> links = new HashMap<>();

@@ -34,6 +34,13 @@ public sealed class Call permits Send {
     return this;
   }
 
+  /** The definite answer to a retry ends it, unless the retry began before its own response. */
+  void endWith(Call retry) {
+    if (outcome == Outcome.UNKNOWN && end - LATE_MILLIS < retry.begin) {
+      end = Math.min(end, retry.end);
+    }
+  }
+
   public long end() {
     return end;
   }

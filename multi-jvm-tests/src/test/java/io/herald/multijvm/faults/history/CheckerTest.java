@@ -417,6 +417,20 @@ class CheckerTest {
     assertFinding("I2_EXPECTED: finished, removed");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"200", "404", "503", "another request"})
+  void aDefiniteAnswerEndsTheEarlierAttempts(String answer) {
+    Call first = call(Outcome.UNKNOWN);
+    channel.skip(first, any -> Effect.CERTAIN);
+    history.answered("empty", first, false);
+    Call retry = call(answer.matches("404|503") ? Outcome.REJECTED : Outcome.OK);
+    history.answered(answer.matches("\\d+") ? "empty" : answer, retry, answer.equals("404"));
+    publish();
+    now++;
+    channel.drained(call(Outcome.OK));
+    assertFindingUnless(!answer.matches("200|404"), "I1_KEPT");
+  }
+
   @Test
   void withoutOtherTrafficACrashExcusesOnlyARecentFin() {
     Receipt old = finish(receive(publish()));

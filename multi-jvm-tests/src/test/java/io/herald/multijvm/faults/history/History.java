@@ -6,7 +6,9 @@ import io.herald.protocol.error.ErrorCode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
@@ -49,6 +51,7 @@ public final class History implements AutoCloseable {
   private final HistoryFile file;
   private final Map<String, TopicHistory> topics = new ConcurrentSkipListMap<>();
   private final Map<Long, Message> messages = new ConcurrentHashMap<>();
+  private final Map<String, List<Call>> attempts = new HashMap<>(); // without a definite answer
   private final Queue<Send> sends = new ConcurrentLinkedQueue<>();
   private final List<FaultWindow> windows = new CopyOnWriteArrayList<>();
   private final List<HandOver> handOvers = new CopyOnWriteArrayList<>();
@@ -83,6 +86,21 @@ public final class History implements AutoCloseable {
   /** A successful call in the past. */
   public Call between(long from, long to) {
     return new Call(this, from).succeededAt(to);
+  }
+
+  /**
+   * Records an attempt of an administrative request that has ended. An answer is final: after a
+   * success or a 404, no earlier attempt can take effect.
+   *
+   * @param request equal for all attempts of one request
+   */
+  public synchronized void answered(String request, Call attempt, boolean isNotFound) {
+    List<Call> earlier = attempts.computeIfAbsent(request, any -> new ArrayList<>());
+    if (attempt.isOk() || isNotFound) {
+      earlier.forEach(each -> each.endWith(attempt));
+    } else {
+      earlier.add(attempt);
+    }
   }
 
   public TopicHistory topic(String name) {
