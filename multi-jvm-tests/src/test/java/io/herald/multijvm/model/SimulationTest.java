@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Test;
 @HeraldOnly("is not written in Java")
 class SimulationTest {
   private static final String REGRESSIONS = "1:1=src/test/resources/model-regressions.txt";
+  private static final String LATE_REQUESTS = "3:1=src/test/resources/model-late-requests.txt";
 
   /** What the fixed seeds must reach: stored events, and what they overlap with. */
   private static final List<String> SITUATIONS =
@@ -71,7 +72,7 @@ class SimulationTest {
   @Test
   @Tag("long")
   void fixedSeedsAndFormerBugsMatchTheModel() throws Exception {
-    assertReached(output(start(false, REGRESSIONS, "1:5+60", "3:2+15")), SITUATIONS);
+    assertReached(output(start(false, REGRESSIONS, "1:5+60", "3:2+15", LATE_REQUESTS)), SITUATIONS);
   }
 
   /** Runs the jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */
