@@ -56,8 +56,8 @@ final class TopicRequests {
   }
 
   /**
-   * Like {@link #change}, for a change that must not begin once nobody waits for it. The command's
-   * cancellation is signaled when the caller leaves, and before it gets any answer.
+   * Like {@link #change}, for a change that must not begin after its caller has stopped waiting.
+   * The command's cancellation is signaled when the caller leaves, and before it gets any answer.
    */
   <T> CompletionStage<T> changeWhileAwaited(
       Cancellation ofCaller,
