@@ -35,15 +35,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class TopicHeap {
   /**
-   * Measured heap size of one partition without channels or messages; see docs/reference/limits.md.
+   * Measured heap size of a running topic with one partition that has stored messages, and no
+   * channels. Further partitions need less, but count the same.
    */
-  static final long PARTITION_BYTES = 16 << 10;
+  static final long PARTITION_BYTES = 28 << 10;
 
-  /** Heap size of one channel, per partition. */
-  static final long CHANNEL_BYTES = 15 << 10;
-
-  /** In a smaller heap, everything counts twice, because the node itself takes 25 MiB of it. */
-  private static final long SMALL_HEAP_BYTES = 120 << 20;
+  /** Measured heap size of a channel that has delivered messages, per partition. */
+  static final long CHANNEL_BYTES = 18 << 10;
 
   /** Recounts become rarer with every this many topics, because they take longer. */
   private static final int TOPICS_PER_RECOUNT = 5_000;
@@ -93,7 +91,7 @@ public final class TopicHeap {
   public TopicHeap(BrokerStats stats, HeapBudget budget, boolean isShared) {
     this.stats = stats;
     this.budget = budget;
-    this.weight = isShared || Runtime.getRuntime().maxMemory() < SMALL_HEAP_BYTES ? 2 : 1;
+    this.weight = isShared ? 2 : 1;
   }
 
   /**

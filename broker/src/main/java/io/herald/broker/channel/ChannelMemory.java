@@ -25,10 +25,13 @@ final class ChannelMemory {
   private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
 
   /**
-   * Allowance for the arrays of an idle channel. They are not charged, so that they do not limit
-   * other channels.
+   * Allowance for the arrays of a channel in which no message waits. They are not charged, so that
+   * they do not limit other channels.
    */
   private static final int IDLE_BYTES = 8 << 10;
+
+  /** The number of waiting messages that fit in that allowance. */
+  private static final int IDLE_MESSAGES = 64;
 
   /**
    * Ordered channels stop reading ahead at this usage, just before all channels come under
@@ -66,7 +69,8 @@ final class ChannelMemory {
   private final DeferredAhead deferred;
   private final PublishTimes times;
   private MemoryPressure pressure = MemoryPressure.NONE;
-  private volatile long countedBytes;
+  private long ledgerBytes;
+  private volatile long countedBytes; // includes the unread deferred messages
   private volatile Content content = Content.IN_FLIGHT;
   private boolean isHolding;
   private boolean isAtOrderLimit;
@@ -89,17 +93,15 @@ final class ChannelMemory {
     MemoryPressure now = MemoryPressure.of(used, budget.bytesMax());
     if (now != pressure) {
       pressure = now;
-      boolean isShort = now != MemoryPressure.NONE;
       ledger.limitMemory(now);
-      deferred.limit(isShort ? DeferredAhead.EXACT_MIN : DeferredAhead.EXACT_MAX);
-      times.limit(isShort);
+      times.limit(now != MemoryPressure.NONE);
     }
   }
 
   /** Recalculates the channel's memory usage after an event. */
   void recount(boolean hasUnread) {
-    long bytes = ledger.heapBytes() + deferred.heapBytes() + times.heapBytes();
-    count(bytes < IDLE_BYTES ? 0 : bytes);
+    long bytes = ledger.heapBytes() + times.heapBytes();
+    count(bytes < IDLE_BYTES && ledger.isAllInFlight() ? 0 : bytes);
     boolean wasHolding = isHolding;
     isHolding = hasUnread && ledger.isLowOnMemory();
     if (isHolding && !wasHolding) {
@@ -114,7 +116,8 @@ final class ChannelMemory {
 
   private void count(long bytes) {
     long before = countedBytes;
-    long counted = budget.recountChannel(before, bytes);
+    ledgerBytes = budget.recountChannel(ledgerBytes, bytes);
+    long counted = ledgerBytes + deferred.chargedBytes();
     if (counted > 0) {
       content = content();
     }
@@ -153,6 +156,14 @@ final class ChannelMemory {
    */
   boolean isHolding() {
     return isHolding || ledger.order().isLimitReached();
+  }
+
+  /**
+   * Whether the channel must keep running so that its memory stays charged. Otherwise, any number
+   * of channels could fill the budget in turn, and then all start again.
+   */
+  boolean mustStayCharged() {
+    return ledger.waitingCount() > IDLE_MESSAGES;
   }
 
   /** Records that a REQ with a delay was rejected. */
@@ -203,6 +214,7 @@ final class ChannelMemory {
   }
 
   void release() {
+    deferred.release();
     count(0);
   }
 }

@@ -1,5 +1,7 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.delivery.MemoryPressure;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
@@ -20,22 +22,24 @@ import java.util.SortedSet;
  * While a span is partly due or partly read, its count is an estimate. The estimate always leaves a
  * nonzero depth if any message can be delivered, because consumers prefer partitions that have
  * depth.
+ *
+ * <p>The spans are charged to a budget, whose usage is checked before each addition.
  */
 public final class DeferredAhead {
-  /**
-   * Maximum number of individually tracked messages per channel, normally and under memory
-   * pressure.
-   */
+  /** Maximum number of individually tracked messages per channel. */
   static final int EXACT_MAX = 1024;
 
-  static final int EXACT_MIN = 16;
+  /** The limit under memory pressure. */
+  private static final int EXACT_SHORT = 4;
 
   private static final int SPAN_MESSAGES = 4096;
   private static final int SPAN_BYTES = 80;
   private static final long ESTIMATE_MILLIS = 1_000; // interval between estimates
 
+  private final int exactMax;
+  private final HeapBudget budget;
   private Deque<DeferredSpan> spans = new ArrayDeque<>(0); // sorted by offset
-  private int exactMax;
+  private long chargedBytes;
   private long knownTo;
   private long count; // as of countedMillis
   private long countedMillis;
@@ -45,17 +49,33 @@ public final class DeferredAhead {
    * Tracks up to {@code exactMax} messages individually (at least 1), and the rest in up to that
    * many spans.
    */
-  public DeferredAhead(int exactMax) {
+  public DeferredAhead(int exactMax, HeapBudget budget) {
     this.exactMax = exactMax;
+    this.budget = budget;
   }
 
-  /** Changes the limit for messages that are added from now on. */
-  void limit(int newExactMax) {
-    exactMax = newExactMax;
+  /** How many messages may be tracked individually now. */
+  private int limit() {
+    MemoryPressure pressure = MemoryPressure.of(budget.effectiveBytes(0), budget.bytesMax());
+    return pressure == MemoryPressure.NONE ? exactMax : Math.min(exactMax, EXACT_SHORT);
   }
 
-  long heapBytes() {
-    return (long) SPAN_BYTES * spans.size();
+  /** The bytes that are charged to the budget. */
+  long chargedBytes() {
+    return chargedBytes;
+  }
+
+  private void charge() {
+    long bytes = (long) SPAN_BYTES * spans.size();
+    if (bytes != chargedBytes) {
+      budget.add(bytes - chargedBytes);
+      chargedBytes = bytes;
+    }
+  }
+
+  /** Discards all messages, and returns their memory to the budget. */
+  public void release() {
+    discard(Long.MAX_VALUE, countedMillis);
   }
 
   /** Adds the deferred messages of a new batch, excluding those for other channels. */
@@ -69,13 +89,15 @@ public final class DeferredAhead {
   public void add(Deferrals deferrals, long nowMillis) {
     discard(0, nowMillis);
     int n = deferrals.nextWaiting(0, knownTo, nowMillis);
-    while (n < deferrals.size() && spans.size() < exactMax) {
-      append(DeferredSpan.of(deferrals.offset(n), deferrals.dueMillis(n)));
+    int limit = limit();
+    while (n < deferrals.size() && spans.size() < limit) {
+      append(DeferredSpan.of(deferrals.offset(n), deferrals.dueMillis(n)), limit);
       n = deferrals.nextWaiting(n + 1, knownTo, nowMillis);
     }
     if (n < deferrals.size()) {
-      append(spanFrom(n, deferrals, nowMillis));
+      append(spanFrom(n, deferrals, nowMillis), limit);
     }
+    charge();
   }
 
   private static DeferredSpan spanFrom(int first, Deferrals deferrals, long nowMillis) {
@@ -106,12 +128,14 @@ public final class DeferredAhead {
    */
   void add(List<DeferredSpan> known, long upTo, long nowMillis) {
     discard(0, nowMillis);
+    int limit = limit();
     for (DeferredSpan span : known) {
       DeferredSpan added = surelyWithin(span, knownTo, upTo);
       if (added != null) {
-        append(added);
+        append(added, limit);
       }
     }
+    charge();
   }
 
   /**
@@ -153,6 +177,7 @@ public final class DeferredAhead {
         count += notDue(rest);
       }
     }
+    charge();
   }
 
   /** Stops counting the messages at lost offsets; repeating it has no effect. */
@@ -169,6 +194,7 @@ public final class DeferredAhead {
         }
       }
     }
+    charge();
   }
 
   /** Returns a span without these offsets, or null if nothing is left. */
@@ -191,10 +217,10 @@ public final class DeferredAhead {
             all);
   }
 
-  private void append(DeferredSpan span) {
+  private void append(DeferredSpan span, int limit) {
     DeferredSpan last = span;
-    if (spans.size() > exactMax
-        && (spans.size() >= 2 * exactMax || spans.getLast().count() < SPAN_MESSAGES)) {
+    if (spans.size() > limit
+        && (spans.size() >= 2 * limit || spans.getLast().count() < SPAN_MESSAGES)) {
       count -= notDue(spans.getLast());
       last = spans.removeLast().and(span);
     }
@@ -251,6 +277,7 @@ public final class DeferredAhead {
       spans = new ArrayDeque<>(0); // releases its array
       nextMillis = Long.MAX_VALUE;
     }
+    charge();
   }
 
   /**

@@ -343,7 +343,7 @@ final class Delivery {
 
   /**
    * Like {@link #nextWakeMillis} for a channel without consumers, for which only the TTL remains; 0
-   * if its stored cursor does not describe it fully. Brings the counters up to date.
+   * if its stored cursor does not describe it fully, or is large. Brings the counters up to date.
    */
   long nextWorkMillis() {
     oldest.expedite();
@@ -356,7 +356,7 @@ final class Delivery {
             || ledger.hasDeadLetters()
             || ledger.deadLetters().hasReasons()
             || giveUps.latest().length > 0;
-    if (isInMemory) {
+    if (isInMemory || memory.mustStayCharged()) {
       return 0;
     }
     return ledger.isPaused()

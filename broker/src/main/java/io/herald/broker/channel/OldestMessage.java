@@ -143,7 +143,7 @@ final class OldestMessage {
     /** Memory limit, normally and under memory pressure. The oldest entries are evicted first. */
     private static final int BYTES_MAX = 1 << 20;
 
-    private static final int BYTES_SHORT = 4 << 10;
+    private static final int BYTES_SHORT = 1 << 10;
 
     /** {@code dueMillis} replaces the individual due times if a batch has too many to retain. */
     private record Entry(long base, long end, long baseNanos, Deferrals deferrals, long dueMillis) {

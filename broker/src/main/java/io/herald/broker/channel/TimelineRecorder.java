@@ -139,7 +139,7 @@ final class TimelineRecorder implements MessageObserver {
     return switch (MemoryPressure.of(budget.effectiveBytes(0), budget.bytesMax())) {
       case NONE -> ENTRIES_MAX;
       case MODERATE, HIGH -> ENTRIES_SHORT;
-      case EXCEEDED, CRITICAL -> 0;
+      case SEVERE, EXCEEDED -> 0;
     };
   }
 

@@ -38,7 +38,7 @@ final class FailureReasons {
   /** Replaces the reason of a message. If there is no room, the message has none. */
   void put(long offset, Report report, MemoryPressure pressure) {
     remove(offset);
-    if (byOffset.size() < COUNT_MIN || (!pressure.isExceeded() && heapBytes < BYTES_MAX)) {
+    if (byOffset.size() < COUNT_MIN || (!pressure.isSevere() && heapBytes < BYTES_MAX)) {
       byOffset.put(offset, report);
       heapBytes += heapBytes(report);
     }

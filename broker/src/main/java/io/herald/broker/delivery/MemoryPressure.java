@@ -10,19 +10,16 @@ public enum MemoryPressure {
   NONE(Integer.MAX_VALUE, Integer.MAX_VALUE),
   /** Up to three quarters of the budget is in use. */
   MODERATE(4096, Integer.MAX_VALUE),
-  /** Up to the whole budget is in use. */
+  /** Up to seven eighths of the budget are in use. */
   HIGH(4096, 4096),
-  /** Up to one and a half times the budget is in use. */
-  EXCEEDED(64, 64),
-  /**
-   * More than one and a half times the budget is in use, because thousands of channels each hold a
-   * few messages.
-   */
-  CRITICAL(4, 4);
+  /** Up to the whole budget is in use. */
+  SEVERE(64, 64),
+  /** The budget is exceeded. Each channel gets just enough to make progress. */
+  EXCEEDED(4, 4);
 
   /**
-   * Maximum number of messages deferred by REQ; applies separately to messages published as
-   * deferred.
+   * Maximum number of messages deferred by REQ; applies separately to deferred publishes that are
+   * loaded from the log.
    */
   final int deferredMax;
 
@@ -41,15 +38,14 @@ public enum MemoryPressure {
   public static MemoryPressure of(long bytes, long bytesMax) {
     if (bytes <= bytesMax / 2) {
       return NONE;
-    }
-    if (bytes <= bytesMax) {
+    } else if (bytes <= bytesMax / 8 * 7) {
       return bytes <= bytesMax / 4 * 3 ? MODERATE : HIGH;
     }
-    return bytes <= bytesMax / 2 * 3 ? EXCEEDED : CRITICAL;
+    return bytes <= bytesMax ? SEVERE : EXCEEDED;
   }
 
-  /** Whether usage exceeds the budget. */
-  boolean isExceeded() {
-    return compareTo(EXCEEDED) >= 0;
+  /** Whether the budget is nearly full, or exceeded. */
+  boolean isSevere() {
+    return compareTo(SEVERE) >= 0;
   }
 }

@@ -150,7 +150,7 @@ public final class ParkedMessages {
   /** Parks the next unread message, unless it is due or fits in memory. */
   boolean park(long offset, long due, long now) {
     MemoryPressure pressure = redeliveries.pressure;
-    if (open != null && offset - open.from() >= limits.spanOffsets() && !pressure.isExceeded()) {
+    if (open != null && offset - open.from() >= limits.spanOffsets() && !pressure.isSevere()) {
       close();
     }
     if (open != null && (due >= lineMillis() || (due > now && due > outsideDueMillis))) {
@@ -174,8 +174,9 @@ public final class ParkedMessages {
     return added == null ? open.dueMillis() : Math.min(open.dueMillis(), added.dueMillis());
   }
 
+  /** Deferred publishes can always wait in the log, so they leave half of the budget to others. */
   private boolean hasRoomForNew(MemoryPressure pressure) {
-    return redeliveries.untriedCount() < Math.min(limits.after(), pressure.deferredMax / 4);
+    return pressure == MemoryPressure.NONE && redeliveries.untriedCount() < limits.after();
   }
 
   /** Completes an offer and updates the indexes once for the whole batch. */
@@ -203,7 +204,7 @@ public final class ParkedMessages {
   private int room() {
     MemoryPressure pressure = redeliveries.pressure;
     int wanted = dispatcher.consumerCount() == 0 ? 2 * limits.after() : limits.loadedMax();
-    return pressure.isExceeded()
+    return pressure.isSevere()
         ? 0
         : Math.min(wanted, pressure.deferredMax) - redeliveries.untriedCount();
   }

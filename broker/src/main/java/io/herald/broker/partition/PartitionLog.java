@@ -182,7 +182,7 @@ final class PartitionLog {
   private boolean cachedSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
   private long latestDueMillis; // latest due time of the messages written since then
-  private final DeferredAhead deferrals = new DeferredAhead(DEFERRALS_MAX); // for the same messages
+  private final DeferredAhead deferrals; // for the same messages
   private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
@@ -195,6 +195,7 @@ final class PartitionLog {
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
     this.keyWindow = keyWindow;
     this.keyMemory = new DedupMemory(id, keyWindow, HeapBudget.KEYS);
+    this.deferrals = new DeferredAhead(DEFERRALS_MAX, HeapBudget.CHANNELS.of(id.topic()));
     this.context = context;
     this.shared = shared;
     this.id = id;
@@ -548,6 +549,7 @@ final class PartitionLog {
   void release() {
     cache.clear();
     keyMemory.release();
+    deferrals.release();
     tiering.stop();
   }
 

@@ -68,8 +68,8 @@ class TopicHeapTest {
     TopicHeap.check(all, 1L << 30);
     assertThatThrownBy(() -> TopicHeap.check(all, 512 << 20))
         .hasMessage(
-            "10000 topics with 20000 channels need about 449 MiB of memory, and this node has 512"
-                + " MiB; start it with HERALD_HEAP=1796m");
+            "10000 topics with 20000 channels need about 625 MiB of memory, and this node has 512"
+                + " MiB; start it with HERALD_HEAP=2500m");
   }
 
   /** They are loaded a few at a time, while clients create other topics. */

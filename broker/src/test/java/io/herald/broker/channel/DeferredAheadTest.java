@@ -2,6 +2,7 @@ package io.herald.broker.channel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,9 +12,11 @@ import org.junit.jupiter.api.Test;
 class DeferredAheadTest {
   private record Message(long offset, long due) {}
 
+  private final HeapBudget budget = new HeapBudget("channels", 1L << 40);
+
   @Test
   void messagesCountUntilTheyAreDueOrRead() {
-    DeferredAhead ahead = new DeferredAhead(100);
+    DeferredAhead ahead = new DeferredAhead(100, budget);
     ahead.add(new Deferrals(new long[] {3, 5, 6}, new long[] {50, 20, 90}), 10);
     assertThat(ahead.count(0, 10)).isEqualTo(3);
     assertThat(ahead.count(0, 20)).as("the one at 5 is due").isEqualTo(2);
@@ -23,7 +26,7 @@ class DeferredAheadTest {
 
   @Test
   void messagesBeyondTheLimitAreCountedWithoutExtraMemory() {
-    DeferredAhead ahead = new DeferredAhead(10);
+    DeferredAhead ahead = new DeferredAhead(10, budget);
     for (int offset = 0; offset < 100_000; offset++) {
       ahead.add(new Deferrals(new long[] {offset}, new long[] {1_000_000L + offset}), 0);
     }
@@ -39,7 +42,7 @@ class DeferredAheadTest {
     Random random = new Random(seed);
     for (int run = 0; run < 200; run++) {
       boolean isExact = random.nextBoolean();
-      DeferredAhead ahead = new DeferredAhead(isExact ? 10_000 : 1 + random.nextInt(5));
+      DeferredAhead ahead = new DeferredAhead(isExact ? 10_000 : 1 + random.nextInt(5), budget);
       List<Message> all = new ArrayList<>();
       long offset = 0;
       long read = 0;
@@ -82,7 +85,7 @@ class DeferredAheadTest {
 
   @Test
   void dueBatchesUseNoMemoryHoweverLongTheChannelLags() {
-    DeferredAhead ahead = new DeferredAhead(1_000_000);
+    DeferredAhead ahead = new DeferredAhead(1_000_000, budget);
     for (int offset = 0; offset < 10_000; offset++) {
       ahead.add(new Deferrals(new long[] {offset}, new long[] {offset + 5}), offset);
       ahead.count(0, offset);

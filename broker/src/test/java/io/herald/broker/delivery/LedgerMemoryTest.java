@@ -51,14 +51,14 @@ class LedgerMemoryTest extends LedgerFixture {
   private MessageBatch log;
   private long now = NOW;
 
-  /** Exceeded memory causes many scans, so a build tries it with only two patterns. */
+  /** Severe pressure causes many scans, so a build tries it with only two patterns. */
   static Stream<Arguments> cases() {
     List<Arguments> cases = new ArrayList<>();
     for (Delays delays : Delays.values()) {
       cases.add(Arguments.of(delays, 1, MemoryPressure.NONE));
       cases.add(Arguments.of(delays, COUNT, MemoryPressure.MODERATE));
       if (Volume.isLong() || delays == Delays.RANDOM || delays == Delays.BETWEEN_OTHERS) {
-        cases.add(Arguments.of(delays, 1000, MemoryPressure.EXCEEDED));
+        cases.add(Arguments.of(delays, 1000, MemoryPressure.SEVERE));
       }
     }
     return cases.stream();
@@ -100,15 +100,22 @@ class LedgerMemoryTest extends LedgerFixture {
   }
 
   @Test
-  void spansDoNotMultiplyWhenMemoryIsExceeded() {
+  void underAnyPressureAllDeferredPublishesWaitInTheLog() {
+    open(MemoryPressure.MODERATE);
+    publish(300);
+    assertThat(ledger.parked().count()).isEqualTo(COUNT);
+  }
+
+  @Test
+  void spansDoNotMultiplyUnderSeverePressure() {
     delays = Delays.RANDOM;
-    open(MemoryPressure.EXCEEDED);
+    open(MemoryPressure.SEVERE);
     publish(1);
     assertThat(ledger.parked().spans()).hasSize(1);
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"HIGH", "EXCEEDED", "CRITICAL"})
+  @EnumSource(names = {"HIGH", "SEVERE", "EXCEEDED"})
   void underPressureDelaysAreRejectedAndDeliveriesFollowTheFinishes(MemoryPressure pressure) {
     open(pressure);
     assertThat(offer(COUNT)).isEqualTo(pressure.activeMax);

@@ -145,9 +145,9 @@ class LedgerRedeliveryTest extends LedgerFixture {
 
   @Test
   void redeliveriesGetAllCapacityWhileNewMessagesAreStuck() {
-    ledger.limitMemory(MemoryPressure.EXCEEDED);
+    ledger.limitMemory(MemoryPressure.SEVERE);
     consumer(1, 100);
-    assertThat(offer(100)).isEqualTo(MemoryPressure.EXCEEDED.activeMax);
+    assertThat(offer(100)).isEqualTo(MemoryPressure.SEVERE.activeMax);
     for (int attempts = 2; attempts < 10; attempts++) {
       ledger.requeue(1, 0, 0, NOW);
       assertThat(ledger.takeRedeliveries(10, true, NOW)).containsExactly(0);

@@ -175,6 +175,23 @@ class PassivationTest {
     awaitIdle();
   }
 
+  /** Otherwise, many topics could each fill the channels' budget, and then start together. */
+  @Test
+  void manyMessagesThatAwaitRedeliveryKeepTheirTopicRunning() {
+    start(false, 1);
+    TestConsumer consumer = subscribe().ready(100);
+    for (int n = 0; n < 100; n++) {
+      publish("m" + n);
+      consumer.next();
+    }
+    long before = world.shared.stats().passivations();
+    leave(consumer);
+    Await.pass(Duration.ofMillis(500));
+    assertThat(world.shared.stats().passivations()).isEqualTo(before);
+    apply(new EmptyChannel(CHANNEL));
+    awaitIdle();
+  }
+
   @Test
   void clientsStartAnIdleTopicHoweverFullTheBudgetIs() {
     start(false, 1);

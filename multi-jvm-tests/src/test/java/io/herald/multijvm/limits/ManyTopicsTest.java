@@ -33,7 +33,7 @@ class ManyTopicsTest {
       assertThat(http.post("/topic/create?topic=orders").status()).isEqualTo(200);
       assertThat(http.post("/channel/create?topic=orders&channel=billing").status()).isEqualTo(200);
       for (String topic : List.of("large", "larger")) { // use up most of the topic memory
-        assertThat(http.post("/topic/create?partition_num=285&topic=" + topic).status())
+        assertThat(http.post("/topic/create?partition_num=330&topic=" + topic).status())
             .isEqualTo(200);
       }
       int created = 0;
