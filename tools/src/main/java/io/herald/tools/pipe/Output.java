@@ -95,6 +95,14 @@ public interface Output {
    */
   CompletionStage<List<Failure>> write(List<Item> items);
 
+  /**
+   * How many items the destination has rejected so far without identifying them. {@link #write} has
+   * reported them as stored.
+   */
+  default long lostCount() {
+    return 0;
+  }
+
   /** Maximum items per write. */
   default int batchMax() {
     return 1_000;

@@ -100,6 +100,7 @@ public final class Pipe implements AutoCloseable {
    * @param dropped items dropped by steps
    * @param refused failed attempts, which are retried
    * @param rejected items rejected permanently
+   * @param lost see {@link Output#lostCount}
    * @param newestNanos when the newest stored item was published, in nanoseconds since the epoch; 0
    *     = none yet
    * @param lagNanos the age of the items being stored; 0 if none are waiting
@@ -110,10 +111,11 @@ public final class Pipe implements AutoCloseable {
       long dropped,
       long refused,
       long rejected,
+      long lost,
       long newestNanos,
       long lagNanos) {
 
-    public static final Stats NONE = new Stats(0, 0, 0, 0, 0, 0, 0);
+    public static final Stats NONE = new Stats(0, 0, 0, 0, 0, 0, 0, 0);
 
     public Stats plus(Stats other) {
       return new Stats(
@@ -122,6 +124,7 @@ public final class Pipe implements AutoCloseable {
           dropped + other.dropped,
           refused + other.refused,
           rejected + other.rejected,
+          lost + other.lost,
           Math.max(newestNanos, other.newestNanos),
           Math.max(lagNanos, other.lagNanos));
     }
@@ -574,6 +577,7 @@ public final class Pipe implements AutoCloseable {
         dropped.sum(),
         refused.sum(),
         rejected.sum(),
+        output.lostCount(),
         newestNanos.get(),
         lagNanos());
   }

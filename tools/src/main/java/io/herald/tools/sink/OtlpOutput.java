@@ -109,9 +109,9 @@ public final class OtlpOutput implements Output {
   private Duration timeout;
 
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
-  private final LogLimit dropWarnings = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit lossWarnings = new LogLimit(Duration.ofSeconds(30));
   private final AtomicLong acceptedInARow = new AtomicLong();
-  private final AtomicLong dropped = new AtomicLong();
+  private final AtomicLong lost = new AtomicLong();
   private List<Map.Entry<String, String>> fixedHeaders;
   private String endpoint;
   private HttpClient client;
@@ -134,6 +134,11 @@ public final class OtlpOutput implements Output {
   @Override
   public int parallelism() {
     return parallel;
+  }
+
+  @Override
+  public long lostCount() {
+    return lost.get();
   }
 
   @Override
@@ -183,6 +188,7 @@ public final class OtlpOutput implements Output {
   /**
    * OTLP forbids retrying a partial success, which does not say which records were rejected. The
    * request is therefore stored or rejected as a whole, whichever is true of most of its records.
+   * If it is stored, the rejected ones count in {@link #lostCount}.
    */
   private CompletionStage<List<Failure>> accepted(List<Item> items, byte[] response) {
     ExportLogsPartialSuccess partial;
@@ -207,9 +213,9 @@ public final class OtlpOutput implements Output {
         return CompletableFuture.completedStage(
             items.stream().map(item -> new Failure(item, reason, true)).toList());
       }
-      long total = dropped.addAndGet(rejected);
-      if (dropWarnings.allows(System.nanoTime())) {
-        LOG.warn("{}: {}; they are dropped ({} so far)", this, reason, total);
+      long total = lost.addAndGet(rejected);
+      if (lossWarnings.allows(System.nanoTime())) {
+        LOG.warn("{}: {}; they are lost ({} so far)", this, reason, total);
       }
     } else if (!message.isEmpty() && warnings.allows(System.nanoTime())) {
       LOG.warn("{}: accepted all records, with a warning: {}", this, message);

@@ -163,6 +163,7 @@ class OtlpOutputTest {
 
     success = encoding.response(1, "too old");
     assertThat(write(output, 3)).isEmpty();
+    assertThat(output.lostCount()).isOne();
 
     success = encoding.response(2, "too old");
     assertThat(write(output, 3))
@@ -171,6 +172,19 @@ class OtlpOutputTest {
             each ->
                 each.isFinal()
                     && each.reason().endsWith("2 of the 3 records in its request: too old"));
+    assertThat(output.lostCount()).as("dead letters are not lost").isOne();
+  }
+
+  @Test
+  void thePipeCountsRecordsThatWereRejectedWithoutBeingIdentified() throws Exception {
+    OtlpOutput output = output();
+    output.open();
+    for (int i = 0; i < 20; i++) {
+      write(output, 1);
+    }
+    success = OtlpEncoding.PROTOBUF.response(1, "too old");
+
+    assertThat(new NumberedInput(3, i -> "" + i).statsAfterMovingTo(output).lost()).isOne();
   }
 
   @ParameterizedTest
