@@ -26,6 +26,7 @@ import io.herald.broker.keeper.EventKeeper.Recovered;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.stats.Count;
@@ -131,6 +132,20 @@ class FailingJournalTest {
             id.startsWith("manifest|") ? StorageFailure.create() : ProcessingSuccess.getInstance());
     world.apply(new PauseTopic(true));
     world.append(0, List.of("a crash would release it"));
+    world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
+  }
+
+  @Test
+  void afterTheLastChannelsDeletionNoMessageIsAcknowledgedBeforeItsHoldIsStored() {
+    PartitionWorld world = world(Limits.WIDE);
+    world.start(false, "c");
+    journal.withPolicy(
+        (id, operation) ->
+            operation instanceof WriteEvents && operation.toString().contains("MessagesHeld")
+                ? StorageFailure.create()
+                : ProcessingSuccess.getInstance());
+    world.apply(new DeleteChannel(new ChannelName("c")));
+    world.append(0, List.of("after a crash, the next channel would skip it"));
     world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
   }
 

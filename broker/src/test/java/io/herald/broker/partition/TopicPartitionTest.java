@@ -434,6 +434,23 @@ class TopicPartitionTest {
   }
 
   @Test
+  void aChannelDeletionThatACrashInterruptsLeavesNoCursor() throws Exception {
+    world.open("c");
+    world.publish("one");
+    world.subscribe("c", LONG).ready(1).consume(1);
+    Await.until("it has a cursor", () -> world.storedLogs().toString().contains("cursor|"));
+    CompletableFuture<Done> never = new CompletableFuture<>();
+    world.purgeAfter(never);
+    world.send(new DeleteChannel(C));
+    Await.until("the purge has begun", () -> never.getNumberOfDependents() > 0);
+    world.stop();
+
+    world.purgeAfter(CompletableFuture.completedFuture(Done.getInstance()));
+    world.start(false);
+    Await.until("it is deleted", () -> !world.storedLogs().toString().contains("cursor|"));
+  }
+
+  @Test
   void administeringAMissingChannelFails() {
     expectNotFound(new PauseChannel(C, true));
     expectNotFound(new EmptyChannel(C));

@@ -99,7 +99,12 @@ public sealed interface ManifestEvent {
       implements ManifestEvent {}
 
   /** A channel was deleted; {@code revision} is as in {@link ChannelOpened}. */
-  record ChannelClosed(ChannelName channel, long revision) implements ManifestEvent {}
+  record ChannelClosed(ChannelName channel, long revision) implements ManifestEvent {
+    /** Follows once the channel's cursor and trace events have been deleted too. */
+    public static ChannelClosed purged(ChannelName channel) {
+      return new ChannelClosed(channel, 0);
+    }
+  }
 
   /**
    * Messages starting at {@code offset} are withheld from channels, because the topic is paused or

@@ -37,6 +37,7 @@ import java.util.function.UnaryOperator;
  * @param everSealedBytes total size of all segments ever sealed, including deleted ones
  * @param revision the topic revision at which a channel was last opened or closed; 0 if unknown
  * @param isUncompressed whether the topic has {@code compression=none}
+ * @param closed the start offsets of deleted channels whose cursors may still be in the store
  */
 public record ManifestState(
     long firstOffset,
@@ -49,11 +50,12 @@ public record ManifestState(
     long everSealedBytes,
     Restores restores,
     long revision,
-    boolean isUncompressed) {
+    boolean isUncompressed,
+    Map<ChannelName, Long> closed) {
 
   public static final ManifestState EMPTY =
       new ManifestState(
-          -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0, false);
+          -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0, false, Map.of());
 
   /**
    * The number of newest segments that keep their full index, which takes 4 KiB of heap for 64 MiB.
@@ -139,7 +141,7 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event instanceof ManifestEvent.PartitionRestored restored) {
       Restores all = restores.with(restored);
@@ -154,7 +156,7 @@ public record ManifestState(
           everSealedBytes,
           all,
           0, // the topic may have been restored to an earlier revision
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
@@ -173,7 +175,7 @@ public record ManifestState(
           everSealedBytes + sealed.bytes(),
           restores,
           revision,
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event instanceof PublishKeysKept kept) {
       return new ManifestState(
@@ -187,7 +189,7 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -219,12 +221,12 @@ public record ManifestState(
     if (event instanceof ChannelOpened opened) {
       Map<ChannelName, Long> more = new TreeMap<>(channels);
       more.put(opened.channel(), opened.startOffset());
-      return withChannels(more, Math.max(revision, opened.revision()));
+      Map<ChannelName, Long> stillClosed = new TreeMap<>(closed);
+      stillClosed.remove(opened.channel()); // it opens only after its predecessor is purged
+      return withChannels(more, stillClosed, Math.max(revision, opened.revision()));
     }
-    if (event instanceof ChannelClosed closed) {
-      Map<ChannelName, Long> fewer = new TreeMap<>(channels);
-      fewer.remove(closed.channel());
-      return withChannels(fewer, Math.max(revision, closed.revision()));
+    if (event instanceof ChannelClosed closing) {
+      return channelClosed(closing);
     }
     if (event instanceof MessagesHeld held) {
       return new ManifestState(
@@ -238,7 +240,7 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event == MessagesReleased.INSTANCE) {
       return new ManifestState(
@@ -252,7 +254,7 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event instanceof MessagesDropped dropped) {
       long upTo = Math.max(droppedTo, dropped.upTo());
@@ -267,12 +269,24 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed);
+          isUncompressed, closed);
     }
     if (event instanceof ManifestEvent.CompressionChanged changed) {
       return withCompression(changed);
     }
     throw new AssertionError("unhandled " + event);
+  }
+
+  private ManifestState channelClosed(ChannelClosed event) {
+    Map<ChannelName, Long> fewer = new TreeMap<>(channels);
+    Map<ChannelName, Long> nowClosed = new TreeMap<>(closed);
+    Long startOffset = fewer.remove(event.channel());
+    if (startOffset != null) {
+      nowClosed.put(event.channel(), startOffset);
+    } else if (event.equals(ChannelClosed.purged(event.channel()))) {
+      nowClosed.remove(event.channel());
+    }
+    return withChannels(fewer, nowClosed, Math.max(revision, event.revision()));
   }
 
   private ManifestState withCompression(ManifestEvent.CompressionChanged changed) {
@@ -287,7 +301,7 @@ public record ManifestState(
         everSealedBytes,
         restores,
         revision,
-        changed.isUncompressed());
+        changed.isUncompressed(), closed);
   }
 
   private List<Segment> sealed(SegmentSealed event) {
@@ -384,10 +398,10 @@ public record ManifestState(
         everSealedBytes,
         restores,
         revision,
-        isUncompressed);
+        isUncompressed, closed);
   }
 
-  private ManifestState withChannels(Map<ChannelName, Long> changed, long newest) {
+  private ManifestState withChannels(Map<ChannelName, Long> changed, Map<ChannelName, Long> nowClosed, long newest) {
     Map<ChannelName, Long> all = Collections.unmodifiableMap(changed);
     return new ManifestState(
         firstOffset,
@@ -400,6 +414,7 @@ public record ManifestState(
         everSealedBytes,
         restores,
         newest,
-        isUncompressed);
+        isUncompressed,
+        nowClosed.isEmpty() ? Map.of() : Collections.unmodifiableMap(nowClosed));
   }
 }

@@ -99,6 +99,15 @@ class ManifestStateTest {
   }
 
   @Test
+  void aClosedChannelIsListedUntilItIsPurgedEvenIfTheWriteIsRetried() {
+    var closing = new ChannelClosed(A, 2);
+    ManifestState state = after(new ChannelOpened(A, 9, 1), closing, closing);
+    assertThat(state.closed()).isEqualTo(Map.of(A, 9L));
+    assertThat(state.apply(ChannelClosed.purged(A)).closed()).isEmpty();
+    assertThat(state.apply(new ChannelOpened(A, 9, 3)).closed()).isEmpty();
+  }
+
+  @Test
   void channelsCanBeOpenedAndClosed() {
     ManifestState two = after(new ChannelOpened(B, 5, 0), new ChannelOpened(A, 9, 0));
     assertThat(two.channels()).isEqualTo(Map.of(A, 9L, B, 5L));
