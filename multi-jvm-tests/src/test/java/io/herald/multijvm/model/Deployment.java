@@ -155,6 +155,9 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
   /** Checks that no node has failed by itself. */
   abstract void checkAlive();
 
+  /** Checks that the nodes hold no more than at their first start. All topics are deleted. */
+  void checkNothingIsLeft() {}
+
   /** Checks the logs of a script that has ended, and forgets them. */
   abstract void checkLogs();
 

@@ -31,6 +31,17 @@ final class Driver implements AutoCloseable {
     }
   }
 
+  /** Requests that fail for a missing topic or an empty body, and must leave nothing behind. */
+  private static final List<String> REJECTED =
+      List.of(
+          "/channel/create",
+          "/channel/delete",
+          "/channel/empty",
+          "/channel/redrive",
+          "/channel/receive",
+          "/topic/pause",
+          "/pub");
+
   private final Callable<Deployment<?>> deployments;
   private final Tally tally;
   private Deployment<?> deployment;
@@ -177,13 +188,17 @@ final class Driver implements AutoCloseable {
       run.checkHistory();
       deployment.growDisks();
       for (TopicHistory topic : run.topics) {
-        for (String suffix : List.of("", ".c.dead", ".d.dead", ".dead")) {
+        for (String path : REJECTED) {
+          run.post(deployment.node(REJECTED.indexOf(path)), path + Run.query(topic) + ".missing&channel=c", "");
+        }
+        for (String suffix : List.of("", ".c.dead", ".d.dead", ".dead", ".missing")) {
           String path = "/topic/delete" + Run.query(topic) + suffix;
           run.await(
               () -> path + " fails",
               () -> Set.of(200, 404).contains(run.post(deployment.node(0), path, "").status()));
         }
       }
+      deployment.checkNothingIsLeft();
       deployment.checkLogs();
     }
   }

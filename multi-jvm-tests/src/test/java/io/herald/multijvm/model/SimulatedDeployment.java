@@ -15,6 +15,7 @@ import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.multijvm.simulation.FaultyFileSystem;
+import io.herald.multijvm.simulation.Footprint;
 import io.herald.multijvm.simulation.SimulatedNode;
 import io.herald.multijvm.simulation.SimulatedNode.Tuning;
 import io.herald.multijvm.simulation.Simulation;
@@ -54,6 +55,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   /** How long the nodes may take to notice that a message between them was lost. */
   private static final long AFTERMATH_MILLIS = 15_000;
 
+  /** The longest pause between two checks for leftovers; each is four times the previous one. */
+  private static final long CLEANUP_SECONDS_MAX = 256;
+
   private final Host clients = Host.running();
   private final Simulation simulation = clients.simulation();
   private final World world;
@@ -75,6 +79,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     private final int index;
     private final SimulatedDisk disk;
     private SimulatedNode process; // null while it is down
+    private Footprint initial;
 
     private Machine(int index, Path directory, long bytes) throws IOException {
       this.index = index;
@@ -185,6 +190,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     world.raft.ifPresent(raft -> raft.onElection = this::onElection);
     world.raft.ifPresent(raft -> raft.onStaleLeader = this::onStaleLeader);
     startAll();
+    nodes.forEach(machine -> machine.initial = machine.process.footprint());
   }
 
   private long millisAt(long nanos) {
@@ -489,6 +495,22 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       throw new Finding(
           Invariant.I10_ORDERLY, "a node has logged a stack trace: " + stackTraces.get(0));
     }
+  }
+
+  @Override
+  void checkNothingIsLeft() {
+    List<String> left = List.of();
+    for (long seconds = 16; seconds <= CLEANUP_SECONDS_MAX; seconds *= 4) {
+      clients.pause(TimeUnit.SECONDS.toNanos(seconds));
+      left =
+          nodes.stream()
+              .flatMap(each -> each.process.footprint().growthSince(each.initial).stream())
+              .toList();
+      if (left.isEmpty()) {
+        return;
+      }
+    }
+    throw new Finding(Invariant.I10_ORDERLY, "left after all topics were deleted: " + left);
   }
 
   @Override

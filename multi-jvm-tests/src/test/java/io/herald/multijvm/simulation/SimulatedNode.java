@@ -294,6 +294,13 @@ public final class SimulatedNode {
                 });
   }
 
+  /** What the node holds now. It must have started. */
+  public Footprint footprint() {
+    List<Object> roots = new ArrayList<>(List.of(system, store, broker, tcp, http, routes));
+    roots.addAll(Footprint.singletons(host));
+    return new Footprint(host, disk.path(), roots);
+  }
+
   public Socket connect() throws IOException {
     if (sockets == null) {
       throw new ConnectException("Connection refused");
