@@ -35,6 +35,7 @@ public final class Footprint {
           String.join(
               "|",
               // Created once, on first use.
+              "file [^/]+", // such as the mark of a restore
               "actor /system/[^/]+",
               "actor /system/herald.persistence.embedded-journal/[*]",
               "RouteTable.*",
