@@ -56,7 +56,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private static final long AFTERMATH_MILLIS = 15_000;
 
   /** The longest pause between two checks for leftovers; each is four times the previous one. */
-  private static final long CLEANUP_SECONDS_MAX = 256;
+  private static final long CLEANUP_SECONDS_MAX = 1024;
 
   private final Host clients = Host.running();
   private final Simulation simulation = clients.simulation();

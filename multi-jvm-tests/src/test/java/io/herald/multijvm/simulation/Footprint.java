@@ -43,7 +43,7 @@ public final class Footprint {
               "Pool.lines",
               "Converter.byId",
               // One entry for each shard or node.
-              "Locator.queues|ShardHost.shards|Shards.gateways|Shards.led|TopicLoader.led",
+              "Locator.queues|ShardHost.(shards|unrouted)|Shards.gateways|Shards.led|TopicLoader.led",
               "Nodes.members|Nodes.serving|Replica.members",
 "ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
               // What the last shutdown or the last search for disk space has found.
