@@ -22,7 +22,18 @@ final class Plans {
 
   static ManifestState manifest(List<Segment> segments) {
     return new ManifestState(
-        0, segments, Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0, false, Map.of());
+        0,
+        segments,
+        Map.of(),
+        -1,
+        KeyLog.EMPTY,
+        0,
+        List.of(),
+        0,
+        Restores.NONE,
+        0,
+        false,
+        Map.of());
   }
 
   static Log log(ManifestState manifest, long tail, long openBytes, long now, long copyBytesMax) {

@@ -31,7 +31,8 @@ class RetentionTest {
           0,
           Restores.NONE,
           0,
-          false, Map.of());
+          false,
+          Map.of());
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

@@ -189,7 +189,10 @@ final class Driver implements AutoCloseable {
       deployment.growDisks();
       for (TopicHistory topic : run.topics) {
         for (String path : REJECTED) {
-          run.post(deployment.node(REJECTED.indexOf(path)), path + Run.query(topic) + ".missing&channel=c", "");
+          run.post(
+              deployment.node(REJECTED.indexOf(path)),
+              path + Run.query(topic) + ".missing&channel=c",
+              "");
         }
         for (String suffix : List.of("", ".c.dead", ".d.dead", ".dead", ".missing")) {
           String path = "/topic/delete" + Run.query(topic) + suffix;

@@ -45,7 +45,7 @@ public final class Footprint {
               // One entry for each shard or node.
               "Locator.queues|ShardHost.(shards|unrouted)|Shards.gateways|Shards.led|TopicLoader.led",
               "Nodes.members|Nodes.serving|Replica.members",
-"ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
+              "ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
               // What the last shutdown or the last search for disk space has found.
               "CleanMark.*",
               "DiskKeeper.candidates",
@@ -55,7 +55,7 @@ public final class Footprint {
               "Discards.bursts.*|Discards.totals|Rejections.counters",
               "NodeArchive.suspects|Collector.reports",
               // A publish limit outlives the route to its topic by an hour.
-              "PublishTraffic.(topics|limited|releasedMillis)"));
+              "PublishTraffic.(topics|limited|releasedMillis)|FairShare.debtors"));
 
   private static final Map<String, List<Field>> FIELDS = new HashMap<>();
 
@@ -113,7 +113,8 @@ public final class Footprint {
       if (target == null || !isFollowed(target)) {
         continue;
       }
-      List<Object> same = seen.computeIfAbsent(target.getClass().getName(), any -> new ArrayList<>());
+      List<Object> same =
+          seen.computeIfAbsent(target.getClass().getName(), any -> new ArrayList<>());
       if (!containsItself(same, target)) {
         same.add(target);
         visit(target, next.field(), queue);
@@ -149,7 +150,9 @@ public final class Footprint {
 
   private void visit(Object target, String field, Deque<Reference> queue) {
     if (target instanceof ActorCell actor && !actor.isTerminated()) {
-      add("actor " + actor.self().path().toStringWithoutAddress().replaceAll("[$0-9][^/]*", "*"), 1);
+      add(
+          "actor " + actor.self().path().toStringWithoutAddress().replaceAll("[$0-9][^/]*", "*"),
+          1);
     }
     if (!target.getClass().getModule().isNamed() && !(target instanceof Object[])) {
       for (Field each : fields(target.getClass())) {

@@ -55,7 +55,18 @@ public record ManifestState(
 
   public static final ManifestState EMPTY =
       new ManifestState(
-          -1, List.of(), Map.of(), -1, KeyLog.EMPTY, 0, List.of(), 0, Restores.NONE, 0, false, Map.of());
+          -1,
+          List.of(),
+          Map.of(),
+          -1,
+          KeyLog.EMPTY,
+          0,
+          List.of(),
+          0,
+          Restores.NONE,
+          0,
+          false,
+          Map.of());
 
   /**
    * The number of newest segments that keep their full index, which takes 4 KiB of heap for 64 MiB.
@@ -141,7 +152,8 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event instanceof ManifestEvent.PartitionRestored restored) {
       Restores all = restores.with(restored);
@@ -156,7 +168,8 @@ public record ManifestState(
           everSealedBytes,
           all,
           0, // the topic may have been restored to an earlier revision
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
@@ -175,7 +188,8 @@ public record ManifestState(
           everSealedBytes + sealed.bytes(),
           restores,
           revision,
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event instanceof PublishKeysKept kept) {
       return new ManifestState(
@@ -189,7 +203,8 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -240,7 +255,8 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event == MessagesReleased.INSTANCE) {
       return new ManifestState(
@@ -254,7 +270,8 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event instanceof MessagesDropped dropped) {
       long upTo = Math.max(droppedTo, dropped.upTo());
@@ -269,7 +286,8 @@ public record ManifestState(
           everSealedBytes,
           restores,
           revision,
-          isUncompressed, closed);
+          isUncompressed,
+          closed);
     }
     if (event instanceof ManifestEvent.CompressionChanged changed) {
       return withCompression(changed);
@@ -301,7 +319,8 @@ public record ManifestState(
         everSealedBytes,
         restores,
         revision,
-        changed.isUncompressed(), closed);
+        changed.isUncompressed(),
+        closed);
   }
 
   private List<Segment> sealed(SegmentSealed event) {
@@ -398,10 +417,12 @@ public record ManifestState(
         everSealedBytes,
         restores,
         revision,
-        isUncompressed, closed);
+        isUncompressed,
+        closed);
   }
 
-  private ManifestState withChannels(Map<ChannelName, Long> changed, Map<ChannelName, Long> nowClosed, long newest) {
+  private ManifestState withChannels(
+      Map<ChannelName, Long> changed, Map<ChannelName, Long> nowClosed, long newest) {
     Map<ChannelName, Long> all = Collections.unmodifiableMap(changed);
     return new ManifestState(
         firstOffset,

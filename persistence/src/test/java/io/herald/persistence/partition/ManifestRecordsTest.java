@@ -84,7 +84,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 0,
                 Restores.NONE,
                 0,
-                false, Map.of())),
+                false,
+                Map.of())),
         Map.entry(
             "SegmentState", new SegmentState(BASE + 2500, 300_000, 25, INDEX, 1234, 6, KEYS)));
   }
