@@ -1,10 +1,10 @@
 package io.herald.broker.history;
 
-import java.util.function.Function;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** Where the batch with a given offset can be read. */

@@ -11,7 +11,6 @@ import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.MissingEventsException;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
-import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import java.util.stream.IntStream;
@@ -24,7 +23,8 @@ import scala.PartialFunction;
  * pass fails.
  *
  * <p>The manifest records that a segment is archived or deleted before its local copy is purged,
- * except on a full disk. It is therefore enough to consult the manifest after the local copy has ended.
+ * except on a full disk. It is therefore enough to consult the manifest after the local copy has
+ * ended.
  */
 final class SegmentEvents {
   private final ReadReply.Stored stored;
@@ -93,7 +93,9 @@ final class SegmentEvents {
       return archive.read(stored.persistenceId(), segment, nextSequenceNr, stored.current());
     }
     boolean mayBeEmpty =
-        nextOffset == 0 && segment.readableCount() > 0 && segment.archived().loss().events().isEmpty();
+        nextOffset == 0
+            && segment.readableCount() > 0
+            && segment.archived().loss().events().isEmpty();
     return mayBeEmpty ? failIfEmpty(archive) : Source.empty();
   }
 

@@ -20,7 +20,6 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.stream.Collectors;
 
@@ -29,7 +28,8 @@ import java.util.stream.Collectors;
  * the actor {@link TopicPartition}.
  *
  * <p>A segment leaves the manifest's list before its data is purged. A listed segment without data
- * is therefore a fault, also after a crash; see {@link SegmentAuditor}. The exception is a full disk on which that write fails, because only the purge can make room for it.
+ * is therefore a fault, also after a crash; see {@link SegmentAuditor}. The exception is a full
+ * disk on which that write fails, because only the purge can make room for it.
  *
  * <p>If the topic is full, unfinished messages are dropped in three steps, each of which resumes
  * after a restart. First, the manifest records the cutoff offset, so that no channel can seek below

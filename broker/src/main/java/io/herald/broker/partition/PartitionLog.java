@@ -474,8 +474,8 @@ final class PartitionLog {
   }
 
   /**
-   * Completes when the manifest's events so far survive a power loss. A shared store keeps the order
-   * of all changes by itself.
+   * Completes when the manifest's events so far survive a power loss. A shared store keeps the
+   * order of all changes by itself.
    */
   CompletableFuture<Done> synced() {
     return writer == null || isShared

@@ -3,14 +3,12 @@ package io.herald.broker.partition;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.MissingSegment;
-import io.herald.broker.history.ReadReply;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.name.ChannelName;
@@ -80,7 +78,11 @@ final class SegmentAuditor {
   CompletionStage<List<MissingSegment>> audit(HistoryReader history, Duration limit) {
     List<Segment> segments =
         log.extent().segments().stream()
-            .filter(each -> isOpen(each) ? mayCheckOpen(each) : !each.isArchived() && each.readableCount() > 0)
+            .filter(
+                each ->
+                    isOpen(each)
+                        ? mayCheckOpen(each)
+                        : !each.isArchived() && each.readableCount() > 0)
             .sorted(Comparator.comparing(each -> !suspects.contains(each.number())))
             .toList();
     suspects.retainAll(Set.copyOf(segments.stream().map(Segment::number).toList()));

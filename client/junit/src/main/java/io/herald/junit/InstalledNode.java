@@ -1,8 +1,8 @@
 package io.herald.junit;
 
-import io.herald.protocol.file.FileStatus;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;

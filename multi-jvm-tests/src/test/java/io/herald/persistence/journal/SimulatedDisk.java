@@ -263,7 +263,10 @@ public final class SimulatedDisk {
             ? segment.resolve(LogFile.name(logFiles.get(number % logFiles.size())))
             : segment;
     Path markers = root.resolve("snapshots").resolve(segment.getFileName());
-    if (FileStatus.listIfExists(markers).stream().filter(each -> each.toString().endsWith(".exists")).count() < Math.max(1, logFiles.size())) {
+    if (FileStatus.listIfExists(markers).stream()
+            .filter(each -> each.toString().endsWith(".exists"))
+            .count()
+        < Math.max(1, logFiles.size())) {
       return Optional.empty(); // a power cut or an injected failure has cost a marker
     }
     Path away = Files.move(hidden, parent.resolve("hidden"));

@@ -77,8 +77,9 @@ public final class EmbeddedReadJournal
                 .afterWrites(persistenceId)
                 .thenApply(
                     log -> {
-                      long end = log.lacksItsEnd() ? Long.MAX_VALUE : log.view().highestSequenceNr();
- long to = Math.min(toSequenceNr, end);
+                      long end =
+                          log.lacksItsEnd() ? Long.MAX_VALUE : log.view().highestSequenceNr();
+                      long to = Math.min(toSequenceNr, end);
                       return new LogReader(log, progress.next(), to).failingAtMissingFiles();
                     });
     return ready.thenCompose(reader -> store.async(() -> Optional.of(chunk(reader))));

@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An empty file that says that a file of a segment must exist. Without it, a missing last file would
- * look like the end of the log, and a missing directory like a log that was never written.
+ * An empty file that says that a file of a segment must exist. Without it, a missing last file
+ * would look like the end of the log, and a missing directory like a log that was never written.
  *
- * <p>Markers are in the log's snapshot directory, which a purge removes first. They are not fsynced:
- * the file system stores them within seconds, and a lost marker only weakens the check.
+ * <p>Markers are in the log's snapshot directory, which a purge removes first. They are not
+ * fsynced: the file system stores them within seconds, and a lost marker only weakens the check.
  */
 final class LogMarker {
   private static final String SUFFIX = ".exists";

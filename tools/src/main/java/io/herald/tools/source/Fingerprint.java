@@ -1,12 +1,12 @@
 package io.herald.tools.source;
 
-import java.util.zip.ZipException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Arrays;
 import java.util.zip.CRC32;
+import java.util.zip.ZipException;
 
 /**
  * Identifies a file's content by checksums of its first bytes and its last known bytes. This is

@@ -1,6 +1,5 @@
 package io.herald.persistence.replicated.raft;
 
-import java.util.TreeMap;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.ByteThrottle;
@@ -36,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
