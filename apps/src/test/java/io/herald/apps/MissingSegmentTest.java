@@ -123,9 +123,10 @@ class MissingSegmentTest {
     restartWithout(open);
 
     assertThat(node.publish(503, "t", "10").toString()).contains("skip-lost");
-    try (NsqConnection consumer = node.consumer("t", "c", 10)) {
-      Files.move(root.resolve("away0"), open);
+    Files.move(root.resolve("away0"), open);
+    Await.until("the log is open again", this::missing, JsonNode::isMissingNode);
 
+    try (NsqConnection consumer = node.consumer("t", "c", 10)) {
       assertThat(numbers(finish(consumer, 1))).containsExactly(9);
       node.publish("t", "10");
       assertThat(numbers(finish(consumer, 1))).containsExactly(10);

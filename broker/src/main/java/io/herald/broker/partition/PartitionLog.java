@@ -450,7 +450,8 @@ final class PartitionLog {
       return true;
     }
     boolean hasGrown =
-        inOpen.get().includesEnd()
+        !isOpenSegmentMissing
+            && inOpen.get().includesEnd()
             && tail > open.baseOffset()
             && !inOpen.get().offsets().contains(tail - 1);
     if (hasGrown || writing != null || segmentActor != null || manifest.isWriting() || rollFailed) {

@@ -5,7 +5,6 @@ import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,7 +81,7 @@ record LogRecovery(
     if (FileStatus.exists(directory)) {
       return true;
     } else if (!FileStatus.exists(directory.getParent())) {
-      throw new NoSuchFileException(directory.getParent().toString());
+      throw new IOException(directory.getParent() + " has been deleted, moved or unmounted");
     }
     return false;
   }

@@ -33,7 +33,7 @@ class AbsentFilesTest {
   void aLogThatIsPutBackIsNotOverwrittenByAWriterThatFoundItEmpty() throws IOException {
     Files.move(journal.resolve("p"), away);
     try (RawStore store = RawStore.withoutForce(settings)) {
-      assertThat(store.highest("p")).isZero();
+      assertThat(store.store().forChange("p").join().view().highestSequenceNr()).isZero();
       Files.move(away, journal.resolve("p"));
 
       assertThatThrownBy(store.write("p", 1, new byte[9])::join).hasMessageContaining("appeared");
@@ -46,7 +46,7 @@ class AbsentFilesTest {
   void aLogCannotBeReadWhileTheJournalIsAway() throws IOException {
     try (RawStore store = RawStore.withoutForce(settings)) {
       Files.move(journal, away);
-      assertThatThrownBy(() -> store.highest("p")).hasMessageContaining("journal does not exist");
+      assertThatThrownBy(() -> store.highest("p")).hasMessageContaining("journal has been deleted");
 
       Files.move(away, journal);
       assertThat(store.highest("p")).isEqualTo(3);

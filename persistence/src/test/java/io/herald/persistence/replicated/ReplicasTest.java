@@ -9,6 +9,7 @@ import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Leadership.Leader;
 import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.replicated.disk.Detachment;
@@ -59,6 +60,7 @@ class ReplicasTest extends ThreeMachines {
     Path old = directory.resolve("node1/raft");
     Path raft = directory.resolve("alone/raft");
     stop(1);
+    DataDirectory.open(raft.getParent()).close(); // writes the format file
     try (Stream<Path> files = Files.walk(old)) {
       for (Path file : files.filter(file -> !file.endsWith("applied")).toList()) {
         Path copy = raft.resolve(old.relativize(file).toString());
