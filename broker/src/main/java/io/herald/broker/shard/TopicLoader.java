@@ -132,6 +132,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   private int listRetries;
   private int startRetries;
   private boolean isListing;
+  private boolean hasLed;
 
   private TopicLoader(
       ActorContext<Command> context,
@@ -212,14 +213,17 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
             || !unloaded.isEmpty()
             || starting.stream().anyMatch(each -> !each.isDue());
     loading.accept(isLoading);
-    if (!isLoading && !led.isEmpty()) {
+    if (!isLoading && hasLed) { // also if it has lost all shards while their topics were loading
       activity.loaded();
+    }
+    if (!isLoading && !led.isEmpty()) {
       loaded.complete(Done.getInstance());
     }
   }
 
   private void onLeads(Leads leads) {
     if (leads.isLeader()) {
+      hasLed = true;
       led.add(leads.shard());
       unlisted.add(leads.shard());
       timers.cancel(Timer.LIST);

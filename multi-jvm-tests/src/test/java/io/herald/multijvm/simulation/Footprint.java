@@ -54,6 +54,8 @@ public final class Footprint {
               "file history/.*|MetricsHistory.writers.*|Sum.entries",
               "Discards.bursts.*|Discards.totals|Rejections.counters",
               "NodeArchive.suspects|Collector.reports",
+              // The indexes of objects that something other than this node has deleted.
+              "IndexCache.ranges|budget cache|Pool.byOwner",
               // A publish limit outlives the route to its topic by an hour.
               "PublishTraffic.(topics|limited|releasedMillis)|FairShare.debtors"));
 
