@@ -219,7 +219,7 @@ cases:
       a herald_disk_free_bytes: {before: 10e9, 0: 10e9 -139e3/s -500e3/s%110}
 
   - failures:
-      - "Dropped messages: A channel skips corrupt or missing messages, or `skip-lost` does"
+      - "Dropped messages: A channel skips corrupt messages, or `skip-lost` does"
     series:
       a herald_recently_discarded_messages{topic="orders",channel="billing",reason="lost"}: {0: 1}
 
