@@ -179,10 +179,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
     space = DiskSpace.of(store);
-    DiskIdentity checked =
-        new StartupDiskCheck(settings, store, exchange)
-            .identify(
-                isAble -> startup.mayBootstrap(isAble, settings.members(), System.nanoTime()));
+    DiskIdentity checked = new StartupDiskCheck(settings, store, exchange).identify();
     identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
     for (int group : checked.claims().keySet()) {
       if (checked.superseded(group)) {
