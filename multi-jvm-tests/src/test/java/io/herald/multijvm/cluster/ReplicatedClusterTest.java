@@ -15,6 +15,7 @@ import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.operations.MonitoringTest;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FreePort;
@@ -115,12 +116,14 @@ class ReplicatedClusterTest {
     second.drain();
 
     first.startReplicated();
-    first.await(() -> Files.exists(first.dataPath().resolve("raft"))); // it has bootstrapped
+    first.process.awaitLine(Pattern.compile(reason), LIMIT); // the others might have a cluster
+    assertThat(first.dataPath().resolve("raft")).doesNotExist();
     second.startReplicated();
     third.startReplicated();
     for (Node node : nodes) {
       node.process.awaitLine(READY, LIMIT);
       node.await(() -> node.http.get("/ready").status() == 200);
+      assertThat(node.dataPath().toFile().list()).isSubsetOf(DataDirectory.NAMES);
     }
   }
 

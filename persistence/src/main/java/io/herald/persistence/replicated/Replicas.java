@@ -179,7 +179,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   public void start(EmbeddedStore opened) throws IOException {
     store = opened;
     space = DiskSpace.of(store);
-    DiskIdentity checked = new StartupDiskCheck(settings, store, exchange).identify();
+    DiskIdentity checked =
+        new StartupDiskCheck(settings, store, exchange)
+            .identify(
+                isAble -> startup.mayBootstrap(isAble, settings.members(), System.nanoTime()));
     identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
     for (int group : checked.claims().keySet()) {
       if (checked.superseded(group)) {

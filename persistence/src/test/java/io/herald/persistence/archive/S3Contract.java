@@ -71,7 +71,7 @@ abstract class S3Contract extends ArchiveContract {
     assertEvents(await(all(other.read("copy", bytes, ID, 131, ALL))), 131, EVENTS - 130);
     List<Listed> objects = await(all(other.list("")));
     assertThat(objects)
-        .hasSize(4)
+        .hasSize(5) // with the archive's ID and the two objects of the probe
         .contains(new Listed("segment", bytes), new Listed("copy", bytes));
     try (S3Client s3 =
         S3Client.builder()

@@ -86,9 +86,9 @@ class ReplicaMembersTest extends ThreeMachines {
     delete("node2");
     delete("node0/raft"); // so it has forgotten the others
 
-    start(1); // the order does not matter
-    start(0);
+    start(1);
     start(2);
+    start(0); // blocks until the other seeds have responded
     awaitAll();
     store(2, "two");
     for (Machine machine : machines) {

@@ -220,6 +220,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     delete("node1");
     delete("node2");
     delete("node0/raft");
+    members.remove(2); // a bootstrap needs a response from every seed
     start(1);
     try (var lost =
         new LostEntries(List.of(disk(1)), (receiver, request) -> !request.getInitializing())) {

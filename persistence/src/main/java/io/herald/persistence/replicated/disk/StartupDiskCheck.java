@@ -18,10 +18,13 @@ import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -31,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -46,13 +50,20 @@ import org.slf4j.LoggerFactory;
 public record StartupDiskCheck(
     ReplicaSettings settings, EmbeddedStore store, StatusExchange statuses) {
   private static final Logger LOG = LoggerFactory.getLogger(StartupDiskCheck.class);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+  /** Gives the nodes of a running cluster time to contact the seeds. */
+  public interface BootstrapDelay {
+    /** Whether this node has been able to bootstrap for long enough. */
+    boolean hasPassed(boolean isAble);
+  }
 
   /**
    * Reads or creates this node's identity, and quarantines its damaged replicas.
    *
    * @throws IllegalStateException with a message for the operator, if the node cannot be a member
    */
-  public DiskIdentity identify() throws IOException {
+  public DiskIdentity identify(BootstrapDelay delay) throws IOException {
     Path directory = settings.directory();
     Endpoint self = settings.self();
     Optional<DiskIdentity> stored =
@@ -65,7 +76,7 @@ public record StartupDiskCheck(
             .max()
             .getAsInt();
     if (stored.isEmpty()) {
-      return create(bytesMax, answers);
+      return create(bytesMax, delay);
     }
     PrivateDirectory.create(directory);
     DiskIdentity known = stored.get();
@@ -133,20 +144,12 @@ public record StartupDiskCheck(
   }
 
   /** Creates the identity for a new disk. The directory is created atomically. */
-  private DiskIdentity create(int bytesMax, Map<Endpoint, NodeStatus> answers) throws IOException {
+  private DiskIdentity create(int bytesMax, BootstrapDelay delay) throws IOException {
     Path directory = settings.directory();
     RaftMember self = RaftMember.create(settings.self(), ThreadLocalRandom.current());
     var first = DiskIdentity.of(self, bytesMax);
     if (!store.ids().isEmpty()) {
-      Admission.Entry entry =
-          Admission.enter(
-              first.status(
-                  settings.cluster(), settings.zone(), Optional.empty(), List.of(), Set.of()),
-              true,
-              settings.members(),
-              answers);
-      DiskIdentity.Cluster founded =
-          entry.cluster().orElseThrow(() -> new IllegalStateException(entry.reason()));
+      DiskIdentity.Cluster founded = awaitSeeds(first, delay);
       first = first.in(founded.restoredAt(RestoreMark.millis(directory.getParent())));
     }
     Path next = directory.resolveSibling(directory.getFileName() + ".new");
@@ -155,6 +158,32 @@ public record StartupDiskCheck(
     Files.move(next, directory, StandardCopyOption.ATOMIC_MOVE);
     PrivateDirectory.sync(directory.getParent());
     return first;
+  }
+
+  /**
+   * Waits until a node with a store may bootstrap a cluster. Nothing has been written yet, so the
+   * store can still run standalone if the node is stopped or rejected.
+   */
+  private DiskIdentity.Cluster awaitSeeds(DiskIdentity first, BootstrapDelay delay)
+      throws IOException {
+    NodeStatus own =
+        first.status(settings.cluster(), settings.zone(), Optional.empty(), List.of(), Set.of());
+    var lines = new LogLimit(Duration.ofSeconds(10));
+    while (true) {
+      List<Endpoint> seeds = settings.members();
+      Admission.Entry entry = Admission.enter(own, true, seeds, statuses.pollTransitively(seeds));
+      if (entry.isRefused()) {
+        throw new IllegalStateException(entry.reason());
+      } else if (delay.hasPassed(entry.cluster().isPresent())) {
+        return entry.cluster().orElseThrow();
+      } else if (entry.cluster().isEmpty() && lines.allows(System.nanoTime())) {
+        LOG.info("{}{}", entry.reason(), Endpoint.unresolvedAmong(seeds));
+      }
+      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("interrupted while waiting for the seeds");
+      }
+    }
   }
 
   /** The seeds may all have been removed since this node joined. */

@@ -23,7 +23,9 @@ import java.util.stream.Stream;
  *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
  *       have responded, and so have all nodes of a cluster that have ever contacted one of them. A
  *       second cluster is therefore never created while the disks of the first are merely offline.
- *   <li>A node that already has a store bootstraps a cluster alone. The others copy its store.
+ *   <li>A seed that already has a store needs the same responses, and then bootstraps a cluster
+ *       alone. The others copy its store. It does not respond until then, so they cannot bootstrap
+ *       one without it.
  *   <li>A node with a new disk copies the data from the existing members and then joins through a
  *       configuration change, which removes the member for its old disk, if any. Until then it has
  *       no vote and does not count toward a quorum.
@@ -124,15 +126,13 @@ public final class Admission {
           ? Entry.refused("this node has data, so it cannot join another cluster. " + bootstrap)
           : Entry.waiting(
               "Waiting to join the cluster of %s. %s".formatted(names(seeds, " or "), bootstrap));
-    } else if (hasStore) {
-      return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
-    return bootstrap(own, seeds, others);
+    return bootstrap(own, hasStore, seeds, others);
   }
 
   /** No node that has responded has a cluster. */
   private static Entry bootstrap(
-      NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
+      NodeStatus own, boolean hasStore, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
     List<Endpoint> missing =
         seeds.stream()
             .filter(seed -> !seed.equals(own.self().node()) && !others.containsKey(seed))
@@ -141,7 +141,10 @@ public final class Admission {
       return Entry.waiting(
           "Waiting for "
               + names(missing, " and ")
-              + ": a new cluster needs a response from every seed");
+              + ": a new cluster needs a response from every seed"
+              + (hasStore
+                  ? ". This node has data, so the others must start with empty data directories"
+                  : ""));
     }
     List<Endpoint> uncertain =
         Stream.of(
@@ -169,6 +172,9 @@ public final class Admission {
     if (Set.copyOf(founders).size() < founders.size()) { // DNS may still return old addresses
       return Entry.waiting(
           "Waiting until " + names(seeds, " and ") + " resolve to different nodes");
+    }
+    if (hasStore) {
+      return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
     RaftMember
         first = // sort by self-reported address, because other nodes may use a different form of it

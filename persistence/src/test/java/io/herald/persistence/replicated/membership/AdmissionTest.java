@@ -77,6 +77,25 @@ class AdmissionTest {
     assertThat(Admission.enter(newcomer(1), false, seeds, answers).cluster()).isPresent();
   }
 
+  @Test
+  void aRestoredSeedNeedsTheSameResponsesAsAnEmptyOne() {
+    List<Endpoint> seeds = IntStream.rangeClosed(1, 3).mapToObj(i -> member(i).node()).toList();
+    var answers = new HashMap<>(Map.of(seeds.get(0), newcomer(1)));
+    assertThat(Admission.enter(newcomer(2), true, seeds, answers).reason())
+        .startsWith("Waiting for " + seeds.get(2));
+    answers.put(
+        seeds.get(2),
+        DiskIdentity.of(member(3), 0)
+            .contacted(List.of(member(4).node()))
+            .status("herald", "", Optional.empty(), List.of(), Set.of()));
+    assertThat(Admission.enter(newcomer(2), true, seeds, answers).reason())
+        .startsWith("Waiting for " + member(4).node());
+    answers.put(seeds.get(2), newcomer(3));
+    assertThat(
+            Admission.enter(newcomer(2), true, seeds, answers).cluster().orElseThrow().founders())
+        .containsExactly(member(2));
+  }
+
   /** In Kubernetes, a name may resolve to its pod's previous address. */
   @Test
   void aClusterBootstrapsOnlyWhenAllSeedsAreDistinctNodes() {
