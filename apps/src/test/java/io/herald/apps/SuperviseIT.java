@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.testkit.JavaCommand;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +26,10 @@ class SuperviseIT {
 
   @Test
   void aKilledNodeIsRestartedSigtermStopsBothAndTheDataIsPrivate() throws Exception {
-    Files.createDirectories(directory.resolve("data/journal")); // world-readable
+    DataDirectory.open(directory.resolve("data")).close();
+    Files.setPosixFilePermissions(
+        Files.createDirectories(directory.resolve("data/journal")),
+        PosixFilePermissions.fromString("rwxr-xr-x"));
     try (Fork herald = start("200m").awaitLine("READY")) {
       ProcessHandle node = herald.child().orElseThrow();
       assertThat(node.destroyForcibly()).isTrue();

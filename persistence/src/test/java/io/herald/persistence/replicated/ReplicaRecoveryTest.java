@@ -220,12 +220,23 @@ class ReplicaRecoveryTest extends ThreeMachines {
     delete("node1");
     delete("node2");
     delete("node0/raft");
-    members.remove(2); // a bootstrap needs a response from every seed
     start(1);
+    start(2); // only so that every seed responds; it receives no entry
+    String second = disk(1);
+    var isChanged = new AtomicBoolean();
     try (var lost =
-        new LostEntries(List.of(disk(1)), (receiver, request) -> !request.getInitializing())) {
+        new LostEntries(
+            List.of(second, disk(2)),
+            (receiver, request) -> {
+              if (receiver.equals(second) && !request.getInitializing()) {
+                isChanged.set(true);
+              }
+              return !receiver.equals(second) || !request.getInitializing();
+            })) {
       start(0);
-      Await.until(() -> "the configuration has changed", LIMIT, lost::hasLostAny);
+      stop(2);
+      Await.until(
+          () -> "the configuration has changed", LIMIT, () -> isChanged.get() && lost.hasLostAny());
       stopAll();
     }
 
