@@ -394,13 +394,13 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   CompletableFuture<EventLog> afterWrites(String persistenceId) {
     LogSlot slot = slot(persistenceId);
     return slot.afterWrites()
-        .thenApply(
-            events -> {
-              if (events.wasNeverWritten()) {
+        .whenComplete(
+            (events, unreadable) -> {
+              if (unreadable != null || events.wasNeverWritten()) {
                 retire(persistenceId, slot);
               }
-              return complete(events);
-            });
+            })
+        .thenApply(EmbeddedStore::complete);
   }
 
   /** Like {@link #afterWrites}, for a caller that changes the log. */
@@ -713,14 +713,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /**
-     * Retires this slot if its log is open and no change has used it. Returns whether it was
-     * retired.
+     * Retires this slot if its log is open or could not be opened, and no change has used it.
+     * Returns whether it was retired.
      */
     synchronized boolean retire() {
       if (isOpen() && !isUsed) {
         opening.join().close();
         isRetired = true;
       }
+      isRetired |= opening.isCompletedExceptionally() && !isUsed;
       return isRetired;
     }
 
