@@ -64,6 +64,21 @@ final class Generator {
       "fail-disk calls={stat|stat|list|open|read|create|rename|delete|stat,open,list|all|all} error={EIO|EACCES|EMFILE}"
           + " {millis={100|1000|3000} percent={3|20|100}|millis=3000 once={1|2|3|5|8|13|{2|3|4|5}{0|1|2|3|4|5|6|7|8|9}}}";
 
+  /** A running channel reaches segments that the store has not opened yet. */
+  private static final String FAILED_STAT_OF_BACKLOG =
+      FLOOD
+          + ";"
+          + FLOOD
+          + ";restart;wait millis=600;fail-disk calls=stat error=EACCES millis=3000 percent=100;"
+          + SUB;
+
+  /**
+   * Neither a clean mark nor the commit log says what the logs contain. A node checks its directory
+   * with about 55 calls before it opens them.
+   */
+  private static final String FAILED_STAT_AT_START =
+      "PUB T;restart;fail-disk calls=stat error=EIO millis=3000 once={6|7|7|8|8|9|10|11}{0|1|2|3|4|5|6|7|8|9} start=true;crash;PUB T";
+
   /** An attempt arrives after its retry has been answered, and after new things were created. */
   private static final String LATE_REQUEST =
       Stream.of(
@@ -251,7 +266,9 @@ final class Generator {
                       + " start=true;{crash|restart|restart|power-cut};{PUB T|"
                       + SUB
                       + "}",
-                  FLOOD + ";restart;" + FAILING_CALLS + ";" + SUB)),
+                  FLOOD + ";restart;" + FAILING_CALLS + ";" + SUB,
+                  FAILED_STAT_OF_BACKLOG,
+                  FAILED_STAT_AT_START)),
           new Feature(
               "missing-segments",
               15,
