@@ -212,7 +212,10 @@ public final class Checkpoint implements AutoCloseable {
   /** Releases the files so that the store can delete them. Idempotent. */
   @Override
   public void close() throws IOException {
-    closeFile();
-    PrivateDirectory.delete(links);
+    try {
+      closeFile();
+    } finally {
+      store.discard(links);
+    }
   }
 }

@@ -4,7 +4,6 @@ import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.function.LongFunction;
@@ -60,7 +59,7 @@ public final class CopyTarget {
       store.compression().raiseFormat();
       return log.appendFile(temporary, summary.get());
     } finally {
-      Files.deleteIfExists(temporary);
+      store.discard(temporary);
     }
   }
 

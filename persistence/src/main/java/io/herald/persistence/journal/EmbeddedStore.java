@@ -110,7 +110,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                 monitor,
                 isPower || isReplicated ? null : commitLog,
                 isPower ? NodeRuntime.current().pool("herald-store-cursors", 1) : null));
-    this.trash = new Trash(storage, data, new ConcurrentHashMap<>());
+    this.trash = new Trash(storage, data, new ConcurrentHashMap<>(), ConcurrentHashMap.newKeySet());
     this.snapshots = new SnapshotFiles(data, storage, context.repairs());
   }
 
@@ -528,6 +528,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               return remove(persistenceId, readable);
             },
             executor);
+  }
+
+  /** See {@link Trash#discard}. */
+  void discard(Path temporary) {
+    trash.discard(temporary);
   }
 
   /** Most purged or unknown IDs are never used again, so their slots would accumulate. */

@@ -201,7 +201,7 @@ final class LogCompression {
         compressedBytes.addAndGet(stored);
       }
     } finally {
-      Files.deleteIfExists(temporary);
+      store.discard(temporary);
     }
   }
 

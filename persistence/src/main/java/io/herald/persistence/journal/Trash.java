@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,8 +22,10 @@ import org.slf4j.LoggerFactory;
  * works on a full disk.
  *
  * @param unfinished the entry of each name whose removal has failed, for its retry; thread-safe
+ * @param leftovers temporary entries that could not be deleted; thread-safe
  */
-record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) {
+record Trash(
+    Storage storage, DataDirectory data, Map<String, Path> unfinished, Set<Path> leftovers) {
   private static final String INTENT = "purge";
   private static final Logger log = LoggerFactory.getLogger(Trash.class);
 
@@ -43,8 +46,22 @@ record Trash(Storage storage, DataDirectory data, Map<String, Path> unfinished) 
     }
   }
 
+  /**
+   * Deletes a temporary entry. If that fails, the next {@link #remove} tries again, because the
+   * entry may have hard links that would keep the removed files on disk.
+   */
+  void discard(Path temporary) {
+    try {
+      PrivateDirectory.delete(temporary);
+    } catch (IOException e) {
+      log.debug("Cannot delete {} yet", temporary, e);
+      leftovers.add(temporary);
+    }
+  }
+
   /** Durably removes the directories with this name. Their space is free on return. */
   void remove(String name) throws IOException {
+    List.copyOf(leftovers).stream().filter(leftovers::remove).forEach(this::discard);
     Path earlier = unfinished.get(name);
     if (earlier != null && FileStatus.exists(earlier)) {
       for (Path directory : List.of(earlier, data.trash(), data.journal(), data.snapshots())) {
