@@ -85,6 +85,7 @@ nav:
       - docs/reference/protocol.md
       - docs/reference/json-paths.md
       - docs/reference/storage-format.md
+      - docs/reference/access-control.md
       - docs/reference/limits.md
       - docs/reference/library-workarounds.md
       - docs/differences-from-nsqd.md

@@ -56,7 +56,7 @@ allowedHosts: []
 
 # Flags of "herald start" without the dashes, such as retention-age: 24h. A list repeats the flag.
 settings:
-  lookup-tcp-address: 127.0.0.1:4160 # this port has no authentication, and only nsqds need it
+  lookup-tcp-address: "" # closed, because this port has no authentication and only nsqds need it
 
 # Must exceed the setting drain-timeout by 20 seconds.
 terminationGracePeriodSeconds: 60

@@ -172,8 +172,8 @@ tls-root-ca-file: /etc/herald/tls/{{ . }}
 {{- end }}
 {{- end }}
 {{- if .Values.tokens.secret }}
-http-auth: token
-http-auth-file: /etc/herald/tokens/callers
+auth: token
+auth-file: /etc/herald/tokens/callers
 {{- end }}
 {{- with .Values.archive.url }}
 archive: {{ quote . }}

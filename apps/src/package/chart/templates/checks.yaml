@@ -8,7 +8,7 @@
   {{- fail "replicas must be 1, or at least 3: two nodes lose their quorum when either one stops" }}
 {{- end }}
 
-{{- $reserved := list "store" "port-offset" "tcp-address" "http-address" "https-address" "lookup-http-address" "tls-required" "tls-client-auth-policy" "http-auth" "cluster-secret" }}
+{{- $reserved := list "store" "port-offset" "tcp-address" "http-address" "https-address" "lookup-http-address" "tls-required" "tls-client-auth-policy" "auth" "cluster-secret" }}
 {{- range concat $reserved (include "herald.flags" . | fromYaml | keys) }}
   {{- if hasKey $.Values.settings . }}
     {{- fail (printf "settings.%s cannot be set, because the chart controls it; see values.yaml" .) }}

@@ -17,7 +17,9 @@ import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -113,7 +115,38 @@ final class ClusterAdmin {
             view.name(), view.self().endpoint(), view.isStoreShared() ? first : "", all)
         .with(layout(), group -> unavailableTopics.computeIfAbsent(group, topicsInShard::apply))
         .withWarnings(
-            Stream.concat(view.warnings().stream(), settingWarnings.get().stream()).toList());
+            Stream.of(view.warnings(), settingWarnings.get(), callerWarnings(view.members()))
+                .flatMap(List::stream)
+                .toList());
+  }
+
+  /** Warns if a token may be valid on some nodes only, or despite its revocation. */
+  private static List<String> callerWarnings(List<ClusterView.Member> members) {
+    List<String> warnings = new ArrayList<>();
+    Map<Long, List<String>> namesByChecksum = new LinkedHashMap<>();
+    for (ClusterView.Member member : members) {
+      ClusterView.NodeProfile profile = member.profile();
+      if (member.isReachable() && profile.callersChecksum() != 0) {
+        String name = profile.name() + " (" + profile.http() + ")";
+        namesByChecksum
+            .computeIfAbsent(profile.callersChecksum(), any -> new ArrayList<>())
+            .add(name);
+        if (profile.hasUnusableCallers()) {
+          warnings.add(
+              "node %s cannot load its --auth-file, so its previous callers still have access; see its log"
+                  .formatted(name));
+        }
+      }
+    }
+    if (namesByChecksum.size() > 1) {
+      warnings.add(
+          "the nodes differ in --auth or in the content of --auth-file: %s. Give all nodes the same file"
+              .formatted(
+                  namesByChecksum.values().stream()
+                      .map(names -> String.join(", ", names))
+                      .collect(Collectors.joining(" versus "))));
+    }
+    return warnings;
   }
 
   private static MemberResponse response(ClusterView.Member node) {

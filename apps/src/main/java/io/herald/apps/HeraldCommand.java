@@ -15,6 +15,7 @@ import io.herald.apps.admin.SearchCommand;
 import io.herald.apps.admin.StatCommand;
 import io.herald.apps.admin.StatusCommand;
 import io.herald.apps.admin.TailCommand;
+import io.herald.apps.admin.TokenCommand;
 import io.herald.apps.admin.TopicCommand;
 import io.herald.apps.admin.TraceCommand;
 import io.herald.apps.admin.VerifyCommand;

@@ -4,11 +4,11 @@ import akka.actor.typed.ActorSystem;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
+import io.herald.broker.auth.Authenticator;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Endpoint;
-import io.herald.config.HttpSettings;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
 import io.herald.console.AllNodes;
@@ -17,7 +17,6 @@ import io.herald.http.LookupRoutes;
 import io.herald.http.NodeInfo;
 import io.herald.http.NodeStatus;
 import io.herald.http.NsqdRoutes;
-import io.herald.http.access.CallerFile;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.FastPath;
@@ -33,7 +32,6 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -56,6 +54,7 @@ final class HttpEndpoints {
   private final Optional<ServerTls> tls;
   private final HttpGate gate;
   private final Lazy<ClientTls> withoutCertificate = new Lazy<>(this::clientTls);
+  private HttpRuntime runtime;
   private HttpSite nsqd;
   private HttpListener http;
   private HttpListener https;
@@ -68,37 +67,11 @@ final class HttpEndpoints {
       ActorSystem<?> system,
       Settings settings,
       Optional<ServerTls> tls,
-      Optional<CallerFile> callers) {
+      Authenticator authenticator) {
     this.system = system;
     this.settings = settings;
     this.tls = tls;
-    this.gate = HttpGate.start(system, settings, callers, this::httpsPort);
-  }
-
-  /** Warnings about settings that leave HTTP open, one line each. */
-  static List<String> warnings(Settings settings) {
-    HttpSettings.Auth auth = settings.http().httpAuth();
-    List<String> warnings = new ArrayList<>();
-    if (auth == HttpSettings.Auth.CERTIFICATE && settings.tls().tlsRootCaFile().isEmpty()) {
-      warnings.add(
-          "--http-auth=certificate accepts certificates from any public CA; set"
-              + " --tls-root-ca-file to your own CA");
-    }
-    boolean isReached =
-        HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTP
-            && !settings.http().httpAddress().isPath()
-            && !settings.http().httpAddress().socketAddress().getAddress().isLoopbackAddress();
-    if (isReached && auth == HttpSettings.Auth.TOKEN) {
-      warnings.add(
-          "HTTP tokens cross the network unencrypted; set --tls-required to reject"
-              + " plain HTTP");
-    }
-    if (isReached && auth == HttpSettings.Auth.NONE && settings.auth().isEnabled()) {
-      warnings.add(
-          "NSQ clients must AUTH, but HTTP access is unrestricted, as with nsqd; add"
-              + " --http-auth=token, or restrict --http-address to this machine");
-    }
-    return warnings;
+    this.gate = HttpGate.of(system, settings, authenticator, this::httpsPort);
   }
 
   /** Binds all addresses. If one fails, terminating the ActorSystem closes the others. */
@@ -111,13 +84,14 @@ final class HttpEndpoints {
       Supplier<ProducerInfo> self,
       NodeStatus status)
       throws Exception {
-    HttpRuntime runtime = HttpRuntime.of(system);
+    runtime = HttpRuntime.of(system);
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
     NsqdRoutes own =
         new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
     boolean isReadPlainly =
         HttpPort.LOOKUP.requirements(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
-    HttpGate lookupGate = isReadPlainly ? gate.needingTlsToChange(this::lookup) : gate;
+    HttpGate lookupGate =
+        isReadPlainly ? gate.needingTlsToChange(() -> lookup().orElseGet(this::httpsPort)) : gate;
     Lazy<RouteTable> nsqlookupd =
         new Lazy<>(() -> new LookupRoutes(runtime, lookupGate, registry, status).withTopics(nsqd));
     Lazy<ConsoleSite> site =
@@ -144,7 +118,10 @@ final class HttpEndpoints {
     HttpSite plain =
         isRefused ? withLookup(requiringTls(own::routes), requiringTls(nsqlookupd)) : nsqd;
     http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
-    lookup = open(server, HttpPort.LOOKUP, settings.lookup().lookupHttpAddress(), lookups);
+    Optional<Endpoint> lookupAddress = settings.lookup().lookupHttpAddress();
+    if (lookupAddress.isPresent()) {
+      lookup = open(server, HttpPort.LOOKUP, lookupAddress.get(), lookups);
+    }
     openConsole(server, request -> site.get().handle(request));
   }
 
@@ -180,10 +157,13 @@ final class HttpEndpoints {
   private HttpListener open(HttpServer server, HttpPort port, Endpoint address, HttpSite site)
       throws Exception {
     Scheme scheme = port.requirements(settings).scheme();
+    HttpSite guarded =
+        scheme == Scheme.HTTPS_ELSEWHERE ? site : gate.askingAuthServers(site, runtime);
     return Node.bound(
         port.flag(),
         address,
-        free -> server.bind(port.label(), free, scheme, () -> tls.orElseThrow().newEngine(), site));
+        free ->
+            server.bind(port.label(), free, scheme, () -> tls.orElseThrow().newEngine(), guarded));
   }
 
   /**
@@ -226,8 +206,8 @@ final class HttpEndpoints {
     return Optional.ofNullable(https).map(HttpListener::port);
   }
 
-  int lookup() {
-    return lookup.port();
+  Optional<Integer> lookup() {
+    return Optional.ofNullable(lookup).map(HttpListener::port);
   }
 
   /** The console's port; empty if it is off, or could not be opened. */
@@ -252,8 +232,9 @@ final class HttpEndpoints {
     if (console != null) {
       Node.await("stopping the console", console.stop(Duration.ZERO));
     }
-    Node.await("stopping lookup HTTP", lookup.stop(LAST_REQUESTS));
-    gate.close();
+    if (lookup != null) {
+      Node.await("stopping lookup HTTP", lookup.stop(LAST_REQUESTS));
+    }
   }
 
   private int httpsPort() {

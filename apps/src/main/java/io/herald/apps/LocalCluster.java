@@ -204,7 +204,7 @@ final class LocalCluster {
               node.process().pid(),
               settings.broker().tcpAddress(),
               settings.http().httpAddress(),
-              settings.lookup().lookupHttpAddress(),
+              settings.lookup().lookupHttpAddress().map(Endpoint::toString).orElse(""),
               settings.console().consoleAddress().map(Endpoint::toString).orElse("")));
     }
     out.println();

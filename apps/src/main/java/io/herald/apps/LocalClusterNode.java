@@ -159,7 +159,10 @@ final class LocalClusterNode {
   }
 
   private Optional<byte[]> get(String path) {
-    URI uri = URI.create(settings.lookup().lookupHttpAddress().url("http") + path);
+    URI uri =
+        URI.create(
+            settings.lookup().lookupHttpAddress().orElse(settings.http().httpAddress()).url("http")
+                + path);
     try {
       HttpURLConnection request = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
       request.setConnectTimeout(TIMEOUT_MILLIS);

@@ -11,6 +11,7 @@ import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.broker.auth.Authenticator;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.KnownChannels;
@@ -37,7 +38,7 @@ import io.herald.config.LoadedSettings;
 import io.herald.config.OpenFileLimit;
 import io.herald.config.Settings;
 import io.herald.http.NodeInfo;
-import io.herald.http.access.CallerFile;
+import io.herald.http.route.AuditLog;
 import io.herald.lookup.announce.Listing;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.lookup.registry.LookupRegistry;
@@ -122,6 +123,7 @@ final class Node {
 
   private final Settings settings;
   private final DataDirectory directory;
+  private final Authenticator authenticator;
   private final Optional<ServerTls> tls;
   private final EventLoops loops;
   private final ActorSystem<Void> system;
@@ -130,7 +132,7 @@ final class Node {
   private final TopicSettingsSync settingsSync;
   private final TcpListener tcp;
   private final HttpEndpoints http;
-  private final LookupListener.Bound lookupTcp;
+  private final Optional<LookupListener.Bound> lookupTcp;
   private final Optional<StatsdPush> statsd;
   private final Nsqlookupds lookupds;
   private final NodeShutdown shutdown;
@@ -143,7 +145,7 @@ final class Node {
   private Node(LoadedSettings loaded, RunningNode.Serving serving, PortCheck ports)
       throws Exception {
     settings = loaded.settings();
-    Optional<CallerFile> callers = CallerFile.read(settings.http());
+    authenticator = Authenticator.of(settings);
     Optional<ClusterKeys> keys = clusterKeys(); // may fail, so load before taking locks or ports
     tls =
         settings.tls().isEnabled()
@@ -164,7 +166,8 @@ final class Node {
     shutdown = new NodeShutdown(system);
     try {
       store.beforeJoining(system);
-      http = new HttpEndpoints(system, settings, tls, callers);
+      authenticator.startReloading(system);
+      http = new HttpEndpoints(system, settings, tls, authenticator);
       lookup = LookupRegistry.start(system, settings);
       boolean isShared = settings.store().store().isShared();
       agreement = isShared ? Optional.of(newAgreement(loaded)) : Optional.empty();
@@ -196,14 +199,7 @@ final class Node {
       ports.close();
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
-      lookupTcp =
-          listenLookup(
-              "--lookup-tcp-address",
-              system,
-              settings,
-              lookup,
-              http.lookup(),
-              broker.stats().rejections());
+      lookupTcp = listenLookupTcp();
       AkkaStartupLog.restorePorts();
       cluster.announce(this::profile); // lets other nodes see the catch-up progress
       if (isShared) {
@@ -292,7 +288,22 @@ final class Node {
                 address.listenAddress(),
                 HeraldVersion.NSQ_VERSION,
                 tls,
-                new YouzanCommands(broker, settings)::execute));
+                authenticator,
+                AuditLog.auditing(new YouzanCommands(broker))));
+  }
+
+  private Optional<LookupListener.Bound> listenLookupTcp() throws Exception {
+    if (settings.lookup().lookupTcpAddress().isEmpty()) {
+      return Optional.empty();
+    }
+    int httpPort = http.lookup().orElseThrow();
+    Rejections rejections = broker.stats().rejections();
+    return Optional.of(
+        listenLookup("--lookup-tcp-address", system, settings, lookup, httpPort, rejections));
+  }
+
+  private Optional<Integer> lookupTcpPort() {
+    return lookupTcp.map(bound -> bound.address().getPort());
   }
 
   private void recoverStore() throws Exception {
@@ -356,19 +367,21 @@ final class Node {
         loops.api(),
         settings.broker().tcpAddress().withPort(tcp.port()),
         settings.http().httpAddress().withPort(http.http()),
-        settings.http().httpsAddress().flatMap(address -> http.https().map(address::withPort)),
-        settings.lookup().lookupTcpAddress().withPort(lookupTcp.address().getPort()),
-        settings.lookup().lookupHttpAddress().withPort(http.lookup()),
-        settings
-            .console()
-            .consoleAddress()
-            .flatMap(address -> http.console().map(address::withPort)),
+        withPort(settings.http().httpsAddress(), http.https()),
+        withPort(settings.lookup().lookupTcpAddress(), lookupTcpPort()),
+        withPort(settings.lookup().lookupHttpAddress(), http.lookup()),
+        withPort(settings.console().consoleAddress(), http.console()),
         clusterPort(),
         warnings(),
         store.repairs(),
         this::stop,
         this::stopLimit,
         shutdown.ended());
+  }
+
+  /** The address of an optional listener, with the port that it has bound. */
+  private static Optional<Endpoint> withPort(Optional<Endpoint> address, Optional<Integer> port) {
+    return address.flatMap(given -> port.map(given::withPort));
   }
 
   private Optional<Endpoint> clusterPort() {
@@ -384,8 +397,7 @@ final class Node {
   }
 
   private List<String> warnings() {
-    List<String> warnings = new ArrayList<>(HttpEndpoints.warnings(settings));
-    warnings.addAll(http.consoleWarnings());
+    List<String> warnings = new ArrayList<>(http.consoleWarnings());
     warnings.addAll(store.warnings());
     NsqdQueues.warning(settings.node().dataPath()).ifPresent(warnings::add);
     HeapSize.warning(store instanceof ReplicatedNodeStore).ifPresent(warnings::add);
@@ -471,7 +483,7 @@ final class Node {
             settings.broker().broadcastAddress(), Host.name(), httpPort, HeraldVersion.NSQ_VERSION);
     return bound(
         flag,
-        settings.lookup().lookupTcpAddress(),
+        settings.lookup().lookupTcpAddress().orElseThrow(),
         address ->
             LookupListener.bind(
                 system,
@@ -549,11 +561,13 @@ final class Node {
         settings.node().nodeName(),
         broadcast(orBound(settings.broker().broadcastTcpPort(), tcp.port())),
         broadcast(orBound(settings.broker().broadcastHttpPort(), http.http())),
-        broadcast(lookupTcp.address().getPort()),
-        broadcast(http.lookup()),
+        lookupTcpPort().map(this::broadcast).orElse(""),
+        http.lookup().map(this::broadcast).orElse(""),
         broker.partitions(),
         Math.round(broker.load()),
-        store.replicas());
+        store.replicas(),
+        authenticator.checksum(),
+        authenticator.hasUnusableFile());
   }
 
   private String broadcast(int port) {
@@ -660,7 +674,9 @@ final class Node {
       Duration left = limit.minusNanos(System.nanoTime() - begun);
       Duration timeout = left.minus(left.dividedBy(STORE_DIVISOR));
       await("draining clients and channels", broker.drain(timeout));
-      await("closing the lookup TCP port", lookupTcp.close());
+      if (lookupTcp.isPresent()) {
+        await("closing the lookup TCP port", lookupTcp.get().close());
+      }
       http.stopLookup();
     } catch (Exception failure) {
       system.log().error("Shutdown did not complete cleanly; stopping anyway", failure);
@@ -711,6 +727,7 @@ final class Node {
 
   private void release() {
     store.close();
+    authenticator.close();
     tls.ifPresent(ServerTls::close);
     directory.close();
   }

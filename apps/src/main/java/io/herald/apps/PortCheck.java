@@ -4,6 +4,7 @@ import static java.net.StandardSocketOptions.SO_REUSEADDR;
 
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.config.Endpoint;
+import io.herald.config.LookupSettings;
 import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
 import java.io.IOException;
@@ -76,8 +77,9 @@ final class PortCheck implements AutoCloseable {
           .httpsAddress()
           .ifPresent(https -> bind(clientPorts, "--https-address", https));
     }
-    bind(clientPorts, "--lookup-tcp-address", settings.lookup().lookupTcpAddress());
-    bind(clientPorts, "--lookup-http-address", settings.lookup().lookupHttpAddress());
+    LookupSettings lookup = settings.lookup();
+    lookup.lookupTcpAddress().ifPresent(tcp -> bind(clientPorts, "--lookup-tcp-address", tcp));
+    lookup.lookupHttpAddress().ifPresent(http -> bind(clientPorts, "--lookup-http-address", http));
   }
 
   private void bindClusterPorts(Settings settings) {

@@ -15,6 +15,8 @@ import java.util.function.Supplier;
  * @param transport the socket API that the event loops use
  * @param tcp the bound TCP address; like the other addresses, it contains the actual port
  * @param https the HTTPS address; empty if TLS is disabled
+ * @param lookupTcp where nsqds register; empty if the port is closed
+ * @param lookupHttp where consumers look up topics; empty if the port is closed
  * @param console the console address; empty if the console is disabled or its port was in use
  * @param cluster the address on which the node listens for other nodes, if any
  * @param warnings warnings for the operator, one line each
@@ -29,8 +31,8 @@ public record RunningNode(
     Endpoint tcp,
     Endpoint http,
     Optional<Endpoint> https,
-    Endpoint lookupTcp,
-    Endpoint lookupHttp,
+    Optional<Endpoint> lookupTcp,
+    Optional<Endpoint> lookupHttp,
     Optional<Endpoint> console,
     Optional<Endpoint> cluster,
     List<String> warnings,

@@ -83,16 +83,19 @@ final class StandaloneServer {
   }
 
   private void startLookupd() throws Exception {
+    Endpoint tcpAddress = required("--tcp-address", settings.lookup().lookupTcpAddress());
     HttpListener http =
         listen(
-            settings.lookup().lookupHttpAddress(),
+            required("--http-address", settings.lookup().lookupHttpAddress()),
             runtime -> new LookupRoutes(runtime, open(), lookup, status()));
     LookupListener.Bound tcp =
         Node.listenLookup("--tcp-address", system, settings, lookup, http.port(), new Rejections());
-    screen.add(
-        StartScreen.line(
-            "TCP", settings.lookup().lookupTcpAddress().withPort(tcp.address().getPort())));
+    screen.add(StartScreen.line("TCP", tcpAddress.withPort(tcp.address().getPort())));
     shutdown.drainWith(() -> close(tcp, http));
+  }
+
+  private static Endpoint required(String flag, Optional<Endpoint> address) {
+    return address.orElseThrow(() -> new IllegalStateException(flag + " cannot be empty"));
   }
 
   private static void close(LookupListener.Bound tcp, HttpListener http) {
@@ -107,7 +110,7 @@ final class StandaloneServer {
     }
     ClientTls tls = ClientTls.ofClient(settings.tls(), settings.upstream().upstreamUnverified());
     listen(
-        settings.console().consoleAddress().orElseThrow(),
+        required("--http-address", settings.console().consoleAddress()),
         runtime -> ConsoleSite.alone(runtime, settings, LogLevels.site(runtime, open()), tls));
   }
 
@@ -116,7 +119,7 @@ final class StandaloneServer {
    * authentication.
    */
   private HttpGate open() {
-    return HttpGate.start(system, settings, Optional.empty(), () -> 0);
+    return HttpGate.open(system, settings);
   }
 
   private LocalNodeStatus status() {

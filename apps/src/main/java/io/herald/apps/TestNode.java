@@ -58,8 +58,8 @@ final class TestNode implements AutoCloseable {
                 data,
                 node.tcp().toString(),
                 node.http().toString(),
-                node.lookupTcp().toString(),
-                node.lookupHttp().toString(),
+                node.lookupTcp().map(Endpoint::toString).orElse(""),
+                node.lookupHttp().map(Endpoint::toString).orElse(""),
                 node.console().map(Endpoint::toString).orElse(""))));
   }
 

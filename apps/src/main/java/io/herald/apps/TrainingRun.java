@@ -107,7 +107,7 @@ public final class TrainingRun {
       request(node.http(), "GET /stats?format=json", "");
       request(node.http(), "GET /metrics", "");
       request(node.console().orElseThrow(), "GET /", "");
-      request(node.lookupHttp(), "GET /lookup?topic=training", "");
+      request(node.lookupHttp().orElseThrow(), "GET /lookup?topic=training", "");
       useTools(node.http());
       HeraldCommand.run(
           Main.NODE,
@@ -125,7 +125,7 @@ public final class TrainingRun {
 
   private static void stop(RunningNode node) {
     try {
-      request(node.lookupHttp(), "POST /cluster/drain", "");
+      request(node.lookupHttp().orElseThrow(), "POST /cluster/drain", "");
     } catch (IOException failure) {
       abort(failure);
     }

@@ -198,7 +198,7 @@ class AdminCommandsTest {
             .with("ttl", "1h")
             .withChannel("billing", Map.of("max-attempts", 3))
             .withChannel("shipping");
-    String lookup = node.lookupHttp().toString();
+    String lookup = node.lookupHttp().orElseThrow().toString();
     wanted.apply(ClientSettings.DEFAULTS, "127.0.0.1:1", lookup);
     wanted.apply(ClientSettings.DEFAULTS, lookup);
     assertThat(channels("declared.java")).containsExactly("billing", "shipping");

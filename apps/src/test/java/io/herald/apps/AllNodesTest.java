@@ -196,7 +196,7 @@ class AllNodesTest {
         "{\"broadcast_address\":\"127.0.0.1\",\"hostname\":\"h\",\"tcp_port\":2,\"http_port\":1,"
             + "\"version\":\"1.3.0\"}";
     try (Socket socket = new Socket()) {
-      socket.connect(NODES.get(1).running().lookupTcp().socketAddress());
+      socket.connect(NODES.get(1).running().lookupTcp().orElseThrow().socketAddress());
       DataOutputStream lookup = new DataOutputStream(socket.getOutputStream());
       lookup.writeBytes("  V1IDENTIFY\n");
       lookup.writeInt(nsqd.length());

@@ -7,15 +7,16 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.CallerLine;
 import io.herald.config.Endpoint;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
 import io.herald.config.SettingException;
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.CallerFile;
 import io.herald.http.route.AuditLog;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.testkit.Await;
+import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
@@ -64,6 +65,9 @@ class AuthorizationTest {
   /** Every request that has reached the nsqd, such as {@code POST /topic/delete?topic=t}. */
   private static final List<String> FORWARDED = new CopyOnWriteArrayList<>();
 
+  /** The query of every request that has reached the auth server. */
+  private static final List<String> ASKED = new CopyOnWriteArrayList<>();
+
   private static HttpServer server; // both the nsqd and the auth server
   private static Socket registration;
   private static NodeUnderTest node;
@@ -91,18 +95,19 @@ class AuthorizationTest {
             directory.resolve("data"),
             "--console-address=127.0.0.1:0",
             "--auth-http-address=" + nsqd,
-            "--http-auth=token",
-            "--http-auth-file=" + Files.write(directory.resolve("callers"), callers));
+            "--auth=token",
+            "--auth-file=" + Files.write(directory.resolve("callers"), callers));
     register();
   }
 
   private static String caller(String name, String roles, String... topics) {
     TOKENS.put(name, BearerToken.random());
-    return CallerFile.line(name, BearerToken.hashText(TOKENS.get(name)), roles, List.of(topics));
+    return CallerLine.of(name, BearerToken.hashText(TOKENS.get(name)), roles, List.of(topics))
+        .toString();
   }
 
   private static void register() throws Exception {
-    Endpoint lookup = node.running().lookupTcp();
+    Endpoint lookup = node.running().lookupTcp().orElseThrow();
     registration = new Socket(InetAddress.getLoopbackAddress(), lookup.port());
     byte[] identity =
         """
@@ -126,6 +131,15 @@ class AuthorizationTest {
 
   /** Every secret may subscribe to everything; {@code trusted} may also publish dead letters. */
   private static void answerAsAuthServer(HttpExchange exchange) throws IOException {
+    ASKED.add(exchange.getRequestURI().getQuery());
+    if (exchange.getRequestURI().getQuery().contains("one-channel")) {
+      answer(
+          exchange,
+          """
+          {"ttl":3600,"authorizations":[{"topic":"^in$","channels":["^c$"],"permissions":["subscribe"]},
+            {"topic":"^out$","channels":[".*"],"permissions":["publish"]}]}""");
+      return;
+    }
     String published = exchange.getRequestURI().getQuery().contains("trusted") ? "dead$" : "^$";
     answer(
         exchange,
@@ -311,6 +325,38 @@ class AuthorizationTest {
   }
 
   @Test
+  void anAuthServerGrantsTheSameRightsOverHttp() throws Exception {
+    declare("root", "in", "");
+    expect(200, "one-channel", "nsqd POST /pub?topic=out x");
+    expect(403, "one-channel", "nsqd POST /pub?topic=in x");
+    expect(200, "one-channel", "lookup GET /lookup?topic=out");
+    expect(403, "one-channel", "lookup GET /lookup?topic=payments");
+    String finish = "nsqd POST /channel/finish?receipt=00000000000000010000000000000002&topic=";
+    expect(404, "one-channel", finish + "in&channel=c");
+    expect(403, "one-channel", finish + "in&channel=d");
+    expect(403, "one-channel", finish + "in&channel=c&channel=d");
+    expect(403, "one-channel", finish + "out&channel=c");
+    expect(403, "one-channel", "nsqd GET /stats");
+    assertThat(ASKED).anyMatch(query -> query.contains("remote_ip=127.0.0.1&secret=one-channel"));
+  }
+
+  /** This auth server accepts every secret, so it would undo a revocation. */
+  @Test
+  void aTokenIsDecidedByTheFileAlone() throws Exception {
+    String revoked = BearerToken.random();
+    expect(401, revoked, "lookup GET /lookup?topic=shop");
+    try (NsqConnection listed = node.connection();
+        NsqConnection unlisted = node.connection()) {
+      listed.auth(TOKENS.get("byid"));
+      listed.send("SUB payments c\n");
+      assertThat(listed.reply().text()).startsWith("E_UNAUTHORIZED ");
+      unlisted.send(CommandBytes.auth(revoked));
+      assertThat(unlisted.reply().text()).startsWith("E_AUTH_FAILED ").contains("token is invalid");
+    }
+    assertThat(ASKED).noneMatch(query -> query.contains("herald_"));
+  }
+
+  @Test
   void aSubscriberCannotMoveItsChannel() throws Exception {
     try (NsqConnection consumer = node.connection()) {
       consumer.auth("guest");
@@ -459,12 +505,12 @@ class AuthorizationTest {
     Endpoint port =
         switch (words[0]) {
           case "console" -> node.running().console().orElseThrow();
-          case "lookup" -> node.running().lookupHttp();
+          case "lookup" -> node.running().lookupHttp().orElseThrow();
           default -> node.running().http();
         };
     return HTTP.send(
         HttpRequest.newBuilder(URI.create("http://" + port + words[2]))
-            .header("Authorization", "Bearer " + TOKENS.get(caller))
+            .header("Authorization", "Bearer " + TOKENS.getOrDefault(caller, caller))
             .method(words[1], BodyPublishers.ofString(words.length > 3 ? words[3] : ""))
             .timeout(Await.scaled(NodeUnderTest.TIMEOUT))
             .build(),

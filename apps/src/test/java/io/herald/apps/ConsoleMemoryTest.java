@@ -29,7 +29,8 @@ class ConsoleMemoryTest {
     RunningNode node = start(data);
     try {
       for (int i = 0; i < 100; i++) {
-        assertThat(status("POST", node.lookupHttp(), "/topic/create?topic=t" + i)).isEqualTo(200);
+        assertThat(status("POST", node.lookupHttp().orElseThrow(), "/topic/create?topic=t" + i))
+            .isEqualTo(200);
       }
       Endpoint console = node.console().orElseThrow();
       assertThat(status("GET", console, "/view/topics")).isEqualTo(200);

@@ -142,8 +142,8 @@ class LocalClusterTest {
     return Stream.of(
             settings.broker().tcpAddress(),
             settings.http().httpAddress(),
-            settings.lookup().lookupTcpAddress(),
-            settings.lookup().lookupHttpAddress(),
+            settings.lookup().lookupTcpAddress().orElseThrow(),
+            settings.lookup().lookupHttpAddress().orElseThrow(),
             settings.console().consoleAddress().orElseThrow())
         .map(Endpoint::port)
         .toList();

@@ -59,8 +59,8 @@ class LookupPortTest {
     post(node.http(), "/topic/create?topic=t", "");
     post(node.http(), "/channel/create?topic=t&channel=c", "");
     awaitListed("/lookup?topic=t", "\"channels\":[\"c\"]");
-    post(node.lookupHttp(), "/topic/delete?topic=t", "");
-    assertThat(get(node.lookupHttp(), "/lookup?topic=t").statusCode()).isEqualTo(404);
+    post(node.lookupHttp().orElseThrow(), "/topic/delete?topic=t", "");
+    assertThat(get(node.lookupHttp().orElseThrow(), "/lookup?topic=t").statusCode()).isEqualTo(404);
 
     post(node.http(), "/pub?topic=t", "again");
     awaitListed("/lookup?topic=t", "\"channels\":[\"c\"]");
@@ -79,7 +79,10 @@ class LookupPortTest {
     assertThat(get(node.http(), "/message/search?topic=t").body())
         .contains("\"published_by\":\"[::1]:");
 
-    post(node.lookupHttp(), "/topic/tombstone?topic=t&node=[::1]:" + node.http().port(), "");
+    post(
+        node.lookupHttp().orElseThrow(),
+        "/topic/tombstone?topic=t&node=[::1]:" + node.http().port(),
+        "");
     awaitListed("/lookup?topic=t", "\"producers\":[]");
   }
 
@@ -92,7 +95,7 @@ class LookupPortTest {
     post(node.http(), "/pub?topic=t", "one");
     post(node.http(), "/pub?topic=t&defer=2000", "two");
 
-    post(node.lookupHttp(), "/cluster/drain?until=empty", "");
+    post(node.lookupHttp().orElseThrow(), "/cluster/drain?until=empty", "");
     assertThat(post(node.http(), "/pub?topic=t", "three", 503)).contains("draining");
     assertThat(get(node.http(), "/ready").statusCode()).isEqualTo(200);
     assertThat(get(node.http(), "/ready?access=w").body()).contains("finished the messages of t");
@@ -115,7 +118,7 @@ class LookupPortTest {
   private void awaitListed(String path, String text) throws Exception {
     Await.until(
         path + " has " + text,
-        () -> get(node.lookupHttp(), path).body(),
+        () -> get(node.lookupHttp().orElseThrow(), path).body(),
         body -> body.contains(text));
   }
 

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.CallerFileException;
+import io.herald.broker.auth.CallerLine;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.CallerFile;
-import io.herald.http.access.CallerFileException;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
@@ -97,10 +97,11 @@ class NodeHttpTest {
     String token = BearerToken.random();
     String limited = BearerToken.random();
     write(
-        CallerFile.line("ops", BearerToken.hashText(token), "admin", List.of())
+        CallerLine.of("ops", BearerToken.hashText(token), "admin", List.of()).toString()
             + "\n"
-            + CallerFile.line("team", BearerToken.hashText(limited), "admin", List.of("a.*")));
-    RunningNode node = start("--tls-required", "--http-auth=token");
+            + CallerLine.of("team", BearerToken.hashText(limited), "admin", List.of("a.*"))
+                .toString());
+    RunningNode node = start("--tls-required", "--auth=token");
     try {
       HttpClient client = client(authority.clientContext());
       Endpoint https = node.https().orElseThrow();
@@ -116,9 +117,13 @@ class NodeHttpTest {
       assertThat(get(client, "https", https, "/stats?format=json", token).body())
           .contains("\"topic_name\":\"t\"")
           .contains("\"connections\":{\"open\":");
-      assertThat(get(client, "https", node.lookupHttp(), "/lookup?topic=t", "").statusCode())
+      assertThat(
+              get(client, "https", node.lookupHttp().orElseThrow(), "/lookup?topic=t", "")
+                  .statusCode())
           .isEqualTo(401);
-      assertThat(get(client, "https", node.lookupHttp(), "/lookup?topic=t", token).body())
+      assertThat(
+              get(client, "https", node.lookupHttp().orElseThrow(), "/lookup?topic=t", token)
+                  .body())
           .contains("\"producers\":[{");
       Endpoint console = node.console().orElseThrow();
       assertThat(get(client, "https", console, "/api/topics", "").body())
@@ -147,7 +152,9 @@ class NodeHttpTest {
           .startsWith("0: TOPIC ")
           .contains("\nt ");
       assertThat(herald(list, authorities))
-          .startsWith("1: herald: " + https + ": the request needs a valid token");
+          .startsWith("1: herald: " + https + " requires a token; pass it with --token-file");
+      assertThat(herald(list, authorities, "--token=herald_wrong"))
+          .contains(": the token is invalid or has been revoked; check --token-file");
       assertThat(herald(list, "--tls")).startsWith("1: herald: " + https + ": TLS failed: ");
       assertThat(herald(new String[] {"topic", "list", "--server=" + node.http()}))
           .isEqualTo(
@@ -174,7 +181,11 @@ class NodeHttpTest {
 
   private static void assertListensOnlyOnItsAddresses(RunningNode node) {
     Stream.concat(
-            Stream.of(node.tcp(), node.http(), node.lookupTcp(), node.lookupHttp()),
+            Stream.of(
+                node.tcp(),
+                node.http(),
+                node.lookupTcp().orElseThrow(),
+                node.lookupHttp().orElseThrow()),
             Stream.of(node.https().orElseThrow(), node.console().orElseThrow()))
         .forEach(
             own ->
@@ -190,7 +201,7 @@ class NodeHttpTest {
   @Test
   void theConsoleSendsNoTokenToAnNsqd() throws Exception {
     String token = BearerToken.random();
-    write(CallerFile.line("ops", BearerToken.hashText(token), "admin", List.of()));
+    write(CallerLine.of("ops", BearerToken.hashText(token), "admin", List.of()).toString());
     List<Headers> asked = new CopyOnWriteArrayList<>();
     HttpServer untrusted =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -203,8 +214,9 @@ class NodeHttpTest {
           exchange.close();
         });
     untrusted.start();
-    RunningNode node = start("--http-auth=token");
-    try (Socket nsqd = nsqd(node.lookupTcp(), "127.0.0.1", untrusted.getAddress().getPort())) {
+    RunningNode node = start("--auth=token");
+    try (Socket nsqd =
+        nsqd(node.lookupTcp().orElseThrow(), "127.0.0.1", untrusted.getAddress().getPort())) {
       assertThat(nsqd.isConnected()).isTrue();
       HttpClient client = HttpClient.newHttpClient();
       Endpoint console = node.console().orElseThrow();
@@ -227,9 +239,13 @@ class NodeHttpTest {
   void aLoginEndsWithTheLogoutOrWithTheCaller() throws Exception {
     String token = BearerToken.random();
     String other =
-        CallerFile.line("other", BearerToken.hashText(BearerToken.random()), "read", List.of());
-    write(CallerFile.line("ops", BearerToken.hashText(token), "admin", List.of()) + "\n" + other);
-    RunningNode node = start("--http-auth=token");
+        CallerLine.of("other", BearerToken.hashText(BearerToken.random()), "read", List.of())
+            .toString();
+    write(
+        CallerLine.of("ops", BearerToken.hashText(token), "admin", List.of()).toString()
+            + "\n"
+            + other);
+    RunningNode node = start("--auth=token");
     try {
       String left = login(node, token);
       String stays = login(node, token);
@@ -305,7 +321,7 @@ class NodeHttpTest {
     strict.start();
     RunningNode node = start();
     int port = strict.getAddress().getPort();
-    try (Socket nsqd = nsqd(node.lookupTcp(), "127.1", port)) {
+    try (Socket nsqd = nsqd(node.lookupTcp().orElseThrow(), "127.1", port)) {
       assertThat(nsqd.isConnected()).isTrue();
       HttpClient client = HttpClient.newHttpClient();
       Endpoint console = node.console().orElseThrow();
@@ -320,28 +336,35 @@ class NodeHttpTest {
   }
 
   @Test
-  void lookupAlsoRequiresCertificates() throws Exception {
-    write("ops cn:ops read");
+  void aCertificateIdentifiesItsCallerOnEveryPort() throws Exception {
+    write("ops cn:ops read\napp cn:app publish orders");
     RunningNode node =
         start(
             "--tls-client-auth-policy=require-verify",
             "--tls-root-ca-file=" + directory.resolve("ca.pem"),
-            "--http-auth=certificate");
+            "--auth=certificate");
     try {
       TestIdentity ops = authority.issue("ops", KeyKind.EC_P256);
       HttpClient client = client(authority.clientContext(ops));
 
-      assertThat(get(client, "https", node.lookupHttp(), "/topics", "").body())
+      assertThat(get(client, "https", node.lookupHttp().orElseThrow(), "/topics", "").body())
           .isEqualTo("{\"topics\":[]}");
-      assertThat(post(client, node.lookupHttp(), "/topic/create?topic=t", "").statusCode())
+      assertThat(
+              post(client, node.lookupHttp().orElseThrow(), "/topic/create?topic=t", "")
+                  .statusCode())
           .isEqualTo(403);
       assertThat(get(client, "http", node.http(), "/ping", "").body()).contains("TLS_REQUIRED");
+
+      assertThat(publishOverTcp(node, "app", "orders")).isEqualTo("OK");
+      assertThat(publishOverTcp(node, "app", "t")).startsWith("E_UNAUTHORIZED ");
+      assertThat(publishOverTcp(node, "ops", "orders")).startsWith("E_UNAUTHORIZED ");
+      assertThat(publishOverTcp(node, "stranger", "orders")).startsWith("E_AUTH_FAILED ");
 
       Path files = Files.createDirectories(directory.resolve("ops"));
       ops.writeTo(files);
       assertThat(
               herald(
-                  new String[] {"cluster", "status", "--server=" + node.lookupHttp()},
+                  new String[] {"cluster", "status", "--server=" + node.lookupHttp().orElseThrow()},
                   "--tls-root-ca-file=" + directory.resolve("ca.pem"),
                   "--tls-cert=" + files.resolve("cert.pem"),
                   "--tls-key=" + files.resolve("key.pem")))
@@ -365,7 +388,7 @@ class NodeHttpTest {
       HttpClient anybody = client(authority.clientContext());
       HttpClient ops = client(authority.clientContext(authority.issue("ops", KeyKind.EC_P256)));
       Endpoint console = node.console().orElseThrow();
-      Endpoint lookup = node.lookupHttp();
+      Endpoint lookup = node.lookupHttp().orElseThrow();
 
       assertThat(get(anybody, "http", console, "/view/topics", "").statusCode()).isEqualTo(400);
       assertThatThrownBy(() -> post(anybody, console, "/do/topic/create?topic=t", ""))
@@ -392,10 +415,22 @@ class NodeHttpTest {
   void aBrokenFileOfCallersLeavesTheDataDirectoryAlone() throws IOException {
     write("broken");
 
-    assertThatThrownBy(() -> start("--http-auth=token"))
+    assertThatThrownBy(() -> start("--auth=token"))
         .isInstanceOf(CallerFileException.class)
         .hasMessageContaining("callers line 1: ");
     assertThat(directory.resolve("data")).doesNotExist();
+  }
+
+  /** Publishes without AUTH, which go-nsq could not send without a secret. */
+  private String publishOverTcp(RunningNode node, String commonName, String topic)
+      throws Exception {
+    try (NsqConnection client = NsqConnection.open(node.tcp().socketAddress())) {
+      assertThat(client.identify("{\"feature_negotiation\":true,\"tls_v1\":true}"))
+          .contains("\"auth_required\":false");
+      client.upgradeTls(authority.clientContext(authority.issue(commonName, KeyKind.EC_P256)));
+      client.send(CommandBytes.pub(topic, new byte[1]));
+      return client.reply().text();
+    }
   }
 
   private void write(String line) throws IOException {
@@ -411,7 +446,7 @@ class NodeHttpTest {
             "--data-path=" + directory.resolve("data"),
             "--tls-cert=" + directory.resolve("cert.pem"),
             "--tls-key=" + directory.resolve("key.pem"),
-            "--http-auth-file=" + callers);
+            "--auth-file=" + (String.join(" ", flags).contains("--auth=") ? callers : ""));
     List<String> all =
         Stream.of(addresses, common, Stream.of(flags)).flatMap(some -> some).toList();
     return Node.start(SettingsLoader.load(all, Map.of()));

@@ -308,7 +308,7 @@ class NsqadminApiTest {
   void settingsAreThoseOfTheNode() throws Exception {
     assertThat(get("/config/log_level").asInt()).isEqualTo(2);
     assertThat(get("/config/nsqlookupd_http_addresses").path(0).asText())
-        .isEqualTo(node.running().lookupHttp().toString());
+        .isEqualTo(node.running().lookupHttp().orElseThrow().toString());
     assertThat(send("PUT", "/config/base_path", "/x", "ann").body())
         .isEqualTo("{\"message\":\"INVALID_OPTION\"}");
   }
@@ -338,7 +338,8 @@ class NsqadminApiTest {
     String silent = "127.0.0.1:" + port;
     node.post("/topic/create?topic=half");
     try (Socket nsqd =
-        new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
+        new Socket(
+            InetAddress.getLoopbackAddress(), node.running().lookupTcp().orElseThrow().port())) {
       register(nsqd, port, "half");
       JsonNode topic = get("/api/topics/half");
       assertThat(topic.path("message").asText()).startsWith("WARNING: " + silent + ": ");
@@ -357,7 +358,8 @@ class NsqadminApiTest {
   void topicsWithoutStatisticsAreListed() throws Exception {
     int port = FreePort.onLoopback().getPort();
     try (Socket nsqd =
-        new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
+        new Socket(
+            InetAddress.getLoopbackAddress(), node.running().lookupTcp().orElseThrow().port())) {
       register(nsqd, port, "lost");
       assertThat(get("/view/topics?filter=lost").path("unseen").toString())
           .isEqualTo("[{\"topic\":\"lost\",\"nodes\":[\"127.0.0.1:" + port + "\"]}]");
@@ -403,7 +405,8 @@ class NsqadminApiTest {
     node.post("/channel/create?topic=again&channel=ch");
     node.publish("again", "hello");
     try (Socket nsqd =
-        new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
+        new Socket(
+            InetAddress.getLoopbackAddress(), node.running().lookupTcp().orElseThrow().port())) {
       register(nsqd, web.getAddress().getPort(), "again");
       String seek = "/do/channel/seek?topic=again&channel=ch&to=timestamp:";
       String now = seek + (System.currentTimeMillis() + 1);
@@ -431,7 +434,8 @@ class NsqadminApiTest {
   @Test
   void theRefusalOfAnNsqdIsTruncated() throws Exception {
     try (Socket nsqd =
-        new Socket(InetAddress.getLoopbackAddress(), node.running().lookupTcp().port())) {
+        new Socket(
+            InetAddress.getLoopbackAddress(), node.running().lookupTcp().orElseThrow().port())) {
       register(nsqd, web.getAddress().getPort(), "again");
       String name = "127.0.0.1:" + web.getAddress().getPort();
       JsonNode ofNode = // statistics are up to a second old

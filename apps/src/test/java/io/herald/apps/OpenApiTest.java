@@ -58,7 +58,7 @@ class OpenApiTest {
     try {
       nsqd = new Port("http://" + node.running().http(), "node");
       cluster = new Port(nsqd.address, "cluster");
-      lookup = new Port("http://" + node.running().lookupHttp(), "node");
+      lookup = new Port("http://" + node.running().lookupHttp().orElseThrow(), "node");
       publishAndConsume();
       try (NsqConnection consumer = node.consumer("t", "tcp", 2);
           NsqConnection producer = node.connection()) {

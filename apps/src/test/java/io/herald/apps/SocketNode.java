@@ -68,8 +68,8 @@ final class SocketNode {
             settings.tls().isEnabled()
                 ? Optional.of(bind(settings.http().httpsAddress().orElseThrow()))
                 : Optional.empty(),
-            bind(settings.lookup().lookupTcpAddress()),
-            bind(settings.lookup().lookupHttpAddress()),
+            Optional.of(bind(settings.lookup().lookupTcpAddress().orElseThrow())),
+            Optional.of(bind(settings.lookup().lookupHttpAddress().orElseThrow())),
             Optional.empty(),
             Optional.empty(),
             List.of(),

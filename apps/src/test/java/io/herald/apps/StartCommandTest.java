@@ -45,10 +45,13 @@ class StartCommandTest {
           .containsPattern("(?m)^  store +embedded$")
           .containsPattern("(?m)^  durability +process ")
           .containsPattern("(?m)^  transport +nio$")
-          .containsPattern("(?m)^  TCP +127\\.0\\.0\\.1:[1-9]\\d*$")
-          .containsPattern("(?m)^  HTTP +127\\.0\\.0\\.1:[1-9]\\d*$")
-          .containsPattern("(?m)^  lookup TCP +127\\.0\\.0\\.1:[1-9]\\d*$")
-          .containsPattern("(?m)^  lookup HTTP +127\\.0\\.0\\.1:[1-9]\\d*$")
+          .containsPattern("(?m)^  TCP +127\\.0\\.0\\.1:[1-9]\\d* \\(no TLS, no authentication\\)$")
+          .containsPattern(
+              "(?m)^  HTTP +127\\.0\\.0\\.1:[1-9]\\d* \\(no TLS, no authentication\\)$")
+          .containsPattern(
+              "(?m)^  lookup TCP +127\\.0\\.0\\.1:[1-9]\\d* \\(no TLS, no authentication\\)$")
+          .containsPattern(
+              "(?m)^  lookup HTTP +127\\.0\\.0\\.1:[1-9]\\d* \\(no TLS, no authentication\\)$")
           .containsPattern("(?m)^  warning +--sync-every has no effect \\(flag\\): ")
           .containsPattern("(?m)^  repaired +cut 17 bytes of a torn record off topic a$");
       assertThat(lines).last().isEqualTo("READY");
@@ -59,12 +62,14 @@ class StartCommandTest {
   @Test
   void theStartScreenShowsWhatSpeaksTls() throws Exception {
     String[] secure = {
-      "--tls-cert=c", "--tls-key=k", "--tls-required", "--http-auth=token", "--http-auth-file=f"
+      "--tls-cert=c", "--tls-key=k", "--tls-required", "--auth=token", "--auth-file=f"
     };
     try (Fork node = start(secure).awaitLine("READY")) {
       assertThat(String.join("\n", node.lines()))
-          .containsPattern("(?m)^  HTTPS +127\\.0\\.0\\.1:[1-9]\\d*$")
-          .containsPattern("(?m)^  lookup HTTPS +127\\.0\\.0\\.1:[1-9]\\d*$");
+          .containsPattern("(?m)^  TCP +\\S+ \\(TLS, token\\)$")
+          .containsPattern("(?m)^  HTTP +\\S+ \\(no TLS, rejects every request\\)$")
+          .containsPattern("(?m)^  HTTPS +\\S+ \\(TLS, token\\)$")
+          .containsPattern("(?m)^  lookup HTTPS +\\S+ \\(TLS, token\\)$");
     }
     try (Fork node = start("--auth-http-address=127.0.0.1:1").awaitLine("READY")) {
       assertThat(String.join("\n", node.lines()))

@@ -2,9 +2,9 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.CallerLine;
 import io.herald.config.Endpoint;
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.CallerFile;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.net.URI;
@@ -56,21 +56,24 @@ class TenantSecrecyTest {
         Files.write(
             directory.resolve("callers"),
             List.of(
-                CallerFile.line(MARKER, BearerToken.hashText(operator), "admin", List.of()),
-                CallerFile.line("shop", BearerToken.hashText(tenant), "admin", List.of("shop.*"))));
+                CallerLine.of(MARKER, BearerToken.hashText(operator), "admin", List.of())
+                    .toString(),
+                CallerLine.of("shop", BearerToken.hashText(tenant), "admin", List.of("shop.*"))
+                    .toString()));
     node =
         new NodeUnderTest(
             data,
             "--broadcast-address=127.0.0.1",
             "--console-address=127.0.0.1:0",
-            "--http-auth=token",
-            "--http-auth-file=" + callers,
+            "--auth=token",
+            "--auth-file=" + callers,
             "--archive=" + archive,
             "--segment-bytes=1MiB",
             "--local-retention-age=0",
             "--retention-check-interval=1s");
     try (NsqConnection other = node.connection()) {
       other.identify("{\"client_id\":\"zebra\",\"hostname\":\"zebra\",\"user_agent\":\"zebra\"}");
+      other.auth(operator);
       other.pub(MARKER, MARKER);
       other.sub(MARKER, MARKER);
       asOperator("POST", "/topic/config?publish-rate=1000&topic=" + MARKER, "");
@@ -117,7 +120,7 @@ class TenantSecrecyTest {
       String target = columns[2].replace("TOPIC", "shop");
       if (columns[1].equals("GET")
           || target.matches("/(m?pub|topic/skip-lost|channel/redrive).*")) {
-        Endpoint port = columns[0].equals("nsqd") ? ports.http() : ports.lookupHttp();
+        Endpoint port = columns[0].equals("nsqd") ? ports.http() : ports.lookupHttp().orElseThrow();
         for (String variant :
             List.of(target, target.replaceFirst("\\?.*", ""), target + "&cluster=true")) {
           search(port, columns[1], variant);

@@ -3,14 +3,16 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.config.HttpSettings;
-import io.herald.http.access.Caller;
-import io.herald.http.access.CallerFile;
-import io.herald.http.access.Role;
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.CallerFile;
+import io.herald.broker.auth.Role;
+import io.herald.config.AuthSettings;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +58,34 @@ class TokenCommandTest {
   }
 
   @Test
+  void aTokenIsRevokedByItsIdAndACallerByItsName() throws Exception {
+    Path file = Files.writeString(directory.resolve("auth"), "# ours\napp cn:app read\n");
+    String flag = "--file=" + file;
+    for (String name : List.of("a", "a", "a", "ab")) {
+      assertThat(herald("token", name, "--roles=read", "--topics=x.*,y.*", flag)).isZero();
+    }
+    List<String> tokens = out.toString(UTF_8).lines().toList();
+    String id = BearerToken.hashText(tokens.get(0)).substring(7, 15);
+    assertThat(callerOf(file, tokens.get(0)).mayUse("y1")).isTrue();
+
+    out.reset();
+    assertThat(herald("token", "list", flag)).isZero();
+    assertThat(out.toString(UTF_8))
+        .containsPattern("(?m)^app +cn:app +read +all$")
+        .containsPattern("(?m)^a +" + id + " +read +x\\.\\* y\\.\\*$");
+    assertThat(herald("token", "revoke", id, flag)).isZero();
+    assertThat(Files.readAllLines(file)).hasSize(5).noneMatch(line -> line.contains(id));
+    assertThat(herald("token", "revoke", "a", flag)).isZero();
+    assertThat(Files.readAllLines(file)).hasSize(3).startsWith("# ours", "app cn:app read");
+    assertThat(callerOf(file, tokens.get(3)).name()).isEqualTo("ab");
+    assertThat(herald("token", "revoke", "a", flag)).isOne();
+
+    Files.writeString(file, "broken\n", StandardOpenOption.APPEND);
+    assertThat(herald("token", "revoke", "ab", flag)).as("a node would ignore it").isOne();
+    assertThat(err.toString(UTF_8)).contains("has no caller with", "line 4: needs a name");
+  }
+
+  @Test
   void errorsAreReportedInOneLine() {
     expectRefusal("roles must be publish, consume, read or admin", "token", "a", "--roles=write");
     expectRefusal("the name may only contain", "token", "a b", "--roles=read");
@@ -65,6 +95,7 @@ class TokenCommandTest {
         "a",
         "--roles=read",
         "--topics=x(");
+    expectRefusal("cannot be empty", "token", "a", "--roles=read", "--topics=a,");
     expectRefusal("--roles", "token", "a");
     expectRefusal("NAME", "token", "--roles=read");
   }
@@ -94,6 +125,6 @@ class TokenCommandTest {
   }
 
   private static Caller callerOf(Path file, String token) throws Exception {
-    return CallerFile.read(file, HttpSettings.Auth.TOKEN).callers().ofToken(token).orElseThrow();
+    return CallerFile.read(file, AuthSettings.Auth.TOKEN).callers().ofToken(token).orElseThrow();
   }
 }

@@ -11,6 +11,7 @@ import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.Materializer;
 import akka.stream.javadsl.Source;
+import io.herald.broker.api.ConnectionMessage.CallersReloaded;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.FramedMessages;
@@ -21,7 +22,7 @@ import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.archive.ObjectKeys;
 import io.herald.broker.archive.Tombstones;
-import io.herald.broker.auth.AuthServers;
+import io.herald.broker.auth.Authenticator;
 import io.herald.broker.capacity.DiskKeeper;
 import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.capacity.TopicHeap;
@@ -53,7 +54,6 @@ import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.MetricsSampler;
 import io.herald.broker.stats.TopicStats;
-import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.broker.topic.Topics;
@@ -79,7 +79,6 @@ import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.net.SocketAddress;
@@ -90,7 +89,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -135,7 +133,6 @@ public final class LocalBroker implements Broker {
   private final TopicContext shared;
   private final TopicDirectory directory = new TopicDirectory();
   private final Connections connections;
-  private final Optional<AuthServers> authServers;
   private final Shards shards;
   private final DiskReserve reserve;
   private final LoadMeter meter;
@@ -170,10 +167,6 @@ public final class LocalBroker implements Broker {
     this.settings = settings;
     this.stats = new BrokerStats(NodeClock.instant(), settings.broker().memQueueSize());
     this.store = store;
-    this.authServers =
-        settings.auth().isEnabled()
-            ? Optional.of(new AuthServers(settings.auth(), ClientTls.of(settings.tls())))
-            : Optional.empty();
     this.connections = new Connections(ClientMemory.ofThisProcess());
     this.reserve =
         new DiskReserve(
@@ -451,16 +444,14 @@ public final class LocalBroker implements Broker {
     return NodeRuntime.current().completeAfter(limit, ended, Done.getInstance());
   }
 
-  /**
-   * Accepts TCP connections from NSQ clients.
-   *
-   * @param administration see {@link ConnectionContext#administration}
-   */
+  /** Accepts TCP connections from NSQ clients. */
   public CompletionStage<TcpListener> listen(
       SocketAddress address,
       String version,
       Optional<ServerTls> tls,
-      Function<ClientCommand, CompletionStage<?>> administration) {
+      Authenticator authenticator,
+      ConnectionContext.Administration administration) {
+    authenticator.addReloadListener(() -> connections.tellAll(CallersReloaded.INSTANCE));
     ConnectionContext context =
         new ConnectionContext(
             settings.broker(),
@@ -471,7 +462,7 @@ public final class LocalBroker implements Broker {
             connections,
             settings.tls().tlsRequired() != TlsSettings.Required.FALSE,
             tls,
-            authServers,
+            authenticator,
             administration);
     return TcpListener.bind(system, loops, address, context);
   }
@@ -546,7 +537,6 @@ public final class LocalBroker implements Broker {
         .thenCompose(
             done -> {
               connections.tellAll(Disconnect.INSTANCE);
-              authServers.ifPresent(AuthServers::close);
               return AskPattern.ask(
                   topics, TopicsProtocol.Drain::new, ASK_TIMEOUT, system.scheduler());
             })

@@ -5,20 +5,32 @@ import static io.herald.config.ValueType.DURATION;
 import java.time.Duration;
 import java.util.List;
 
-/** Settings for the auth servers that the AUTH command queries. */
+/** How clients authenticate: against the callers file, against nsqd's auth servers, or both. */
 public record AuthSettings(
+    Auth auth,
+    String authFile,
     List<String> authHttpAddress,
     RequestMethod authHttpRequestMethod,
     Duration httpClientConnectTimeout,
     Duration httpClientRequestTimeout) {
   private static final Duration HOUR = Duration.ofHours(1);
 
+  static final Setting<Auth> AUTH =
+      Setting.of("auth", ValueType.words(Auth.class), Auth.NONE)
+          .describedAs(
+              "How clients authenticate, on all ports: with a token, with a client certificate,"
+                  + " or not at all. NSQ clients send the token as their AUTH secret.");
+  static final Setting<String> AUTH_FILE =
+      Setting.of("auth-file", ValueType.TEXT, "")
+          .describedAs(
+              "File that lists the callers for --auth, one per line: name, token hash or"
+                  + " certificate subject, roles and topics. Use herald token to edit it.");
   static final Setting<List<String>> AUTH_HTTP_ADDRESS =
       Setting.ofNsqd("auth-http-address", ValueType.listOf(ValueType.SERVER), List.<String>of())
           .describedAs(
-              "Auth server as host:port or URL; may be repeated. If set, clients must"
-                  + " send AUTH before they publish or subscribe.");
-
+              "Auth server as host:port or URL; may be repeated. If set, NSQ clients must send"
+                  + " AUTH before they publish or subscribe. With --auth, the servers decide"
+                  + " about callers that --auth-file does not list, also over HTTP.");
   static final Setting<RequestMethod> AUTH_HTTP_REQUEST_METHOD =
       Setting.ofNsqd(
               "auth-http-request-method", ValueType.words(RequestMethod.class), RequestMethod.GET)
@@ -42,9 +54,21 @@ public record AuthSettings(
     authHttpAddress = List.copyOf(authHttpAddress);
   }
 
-  /** Whether clients must AUTH before they publish or subscribe. */
-  public boolean isEnabled() {
+  /** Whether any auth server is configured. */
+  public boolean hasServers() {
     return !authHttpAddress.isEmpty();
+  }
+
+  /** The credential that identifies a client in {@code --auth-file}. */
+  public enum Auth {
+    /** There is no callers file. */
+    NONE,
+
+    /** A token whose hash is listed, as a bearer token or as the secret of AUTH. */
+    TOKEN,
+
+    /** A client certificate whose subject is listed. */
+    CERTIFICATE
   }
 
   /** HTTP method of a request to an auth server. */

@@ -28,10 +28,8 @@ public record ConsoleSettings(
   private static final String URL =
       "an http or https URL, or empty; with https, the host name cannot contain _";
 
-  private static final int PORT = 4171;
-
   static final Setting<Optional<Endpoint>> CONSOLE_ADDRESS =
-      Setting.of("console-address", ENDPOINT_OR_NONE, Optional.of(Endpoint.allInterfaces(PORT)))
+      Setting.of("console-address", ENDPOINT_OR_NONE, Optional.of(Endpoint.allInterfaces(4171)))
           .describedAs(
               "Address of the web console, which also serves the nsqadmin API; empty ="
                   + " disabled. The host defaults to the host of --http-address.");
@@ -57,7 +55,7 @@ public record ConsoleSettings(
       Setting.of("admin-user", listOf(TEXT), List.of())
           .describedAs(
               "User who is allowed to make changes in the console; may be repeated. If"
-                  + " unset, only --http-auth controls access.");
+                  + " unset, only --auth controls access.");
 
   static final Setting<String> ACL_HTTP_HEADER =
       Setting.of("acl-http-header", TEXT, "X-Forwarded-User")
@@ -95,11 +93,6 @@ public record ConsoleSettings(
           .describedAs(
               "Proxy the console's /render to Graphite, for browsers that cannot reach"
                   + " Graphite directly.");
-
-  /** The default address: the HTTP host, or loopback if HTTP listens on a Unix socket. */
-  static Endpoint defaultAddress(Endpoint http) {
-    return new Endpoint(http.isPath() ? "127.0.0.1" : http.host(), PORT);
-  }
 
   private static boolean isUrlOrEmpty(String text) {
     try {

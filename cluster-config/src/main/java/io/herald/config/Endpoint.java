@@ -70,10 +70,14 @@ public record Endpoint(String host, int port) {
     }
   }
 
-  /** Whether other machines can connect to the host; false for a loopback address. */
+  boolean isAllInterfaces() {
+    return host.equals("0.0.0.0") || host.equals("::");
+  }
+
+  /** Whether other machines can connect to the host; false for loopback and for a path. */
   public boolean isExternal() {
     try {
-      return !InetAddress.getByName(host).isLoopbackAddress();
+      return !isPath() && !InetAddress.getByName(host).isLoopbackAddress();
     } catch (UnknownHostException notYet) { // the name may resolve later
       return true;
     }

@@ -14,8 +14,6 @@ public record HttpSettings(
     Optional<Endpoint> httpsAddress,
     int httpMaxConnections,
     MetricsDetail metricsDetail,
-    Auth httpAuth,
-    String httpAuthFile,
     List<String> allowedHost) {
   /** A name, an IPv4 address, or an IPv6 address without brackets. */
   private static final String HOST = "[\\w.-]+|[\\da-fA-F.]*(:[\\da-fA-F.]*){2,}";
@@ -29,19 +27,6 @@ public record HttpSettings(
           .describedAs(
               "Address of the nsqd HTTP API over TLS, used if --tls-cert is set; empty ="
                   + " disabled.");
-
-  static final Setting<Auth> HTTP_AUTH =
-      Setting.of("http-auth", ValueType.words(Auth.class), Auth.NONE)
-          .describedAs(
-              "How HTTP callers authenticate to the nsqd and nsqlookupd endpoints: with a"
-                  + " bearer token, with a client certificate, or not at all.");
-
-  static final Setting<String> HTTP_AUTH_FILE =
-      Setting.of("http-auth-file", TEXT, "")
-          .describedAs(
-              "File that lists HTTP callers, one per line: name, token hash or"
-                  + " certificate subject, roles and topics. Use herald token to generate a"
-                  + " line.");
 
   static final Setting<List<String>> ALLOWED_HOST =
       Setting.of("allowed-host", ValueType.listOf(TEXT), List.<String>of())
@@ -70,18 +55,5 @@ public record HttpSettings(
     CHANNELS,
     TOPICS,
     TOTALS
-  }
-
-  /** How HTTP callers authenticate. */
-  public enum Auth {
-    /** No authentication, as in nsqd: every caller has full access. */
-    NONE,
-    /** Callers present a bearer token whose hash is listed in {@code --http-auth-file}. */
-    TOKEN,
-    /**
-     * Callers present a client certificate whose subject is in {@code --http-auth-file}; HTTPS
-     * only.
-     */
-    CERTIFICATE
   }
 }

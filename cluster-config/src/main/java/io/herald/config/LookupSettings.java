@@ -2,28 +2,33 @@ package io.herald.config;
 
 import static io.herald.config.ValueType.DURATION;
 import static io.herald.config.ValueType.ENDPOINT;
+import static io.herald.config.ValueType.ENDPOINT_OR_NONE;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /** The node's built-in nsqlookupd, and any external nsqlookupds that it registers with. */
 public record LookupSettings(
-    Endpoint lookupTcpAddress,
-    Endpoint lookupHttpAddress,
+    Optional<Endpoint> lookupTcpAddress,
+    Optional<Endpoint> lookupHttpAddress,
     Duration inactiveProducerTimeout,
     Duration tombstoneLifetime,
     List<Endpoint> lookupdTcpAddress,
     Duration lookupdRetryTimeout) {
   private static final Duration YEAR = Duration.ofDays(365);
 
-  static final Setting<Endpoint> LOOKUP_TCP_ADDRESS =
-      Setting.of("lookup-tcp-address", ENDPOINT, Endpoint.allInterfaces(4160))
-          .describedAs("Address of the nsqlookupd TCP protocol, where nsqd instances register.");
-
-  static final Setting<Endpoint> LOOKUP_HTTP_ADDRESS =
-      Setting.of("lookup-http-address", ENDPOINT, Endpoint.allInterfaces(4161))
-          .describedAs("Address of the nsqlookupd HTTP API, where consumers look up topics.");
-
+  static final Setting<Optional<Endpoint>> LOOKUP_TCP_ADDRESS =
+      Setting.of("lookup-tcp-address", ENDPOINT_OR_NONE, Optional.of(Endpoint.allInterfaces(4160)))
+          .describedAs(
+              "Address of the nsqlookupd TCP protocol, where nsqd instances register. It has no"
+                  + " authentication, so a Herald node closes it if this is empty, and by default"
+                  + " if it authenticates clients.");
+  static final Setting<Optional<Endpoint>> LOOKUP_HTTP_ADDRESS =
+      Setting.of("lookup-http-address", ENDPOINT_OR_NONE, Optional.of(Endpoint.allInterfaces(4161)))
+          .describedAs(
+              "Address of the nsqlookupd HTTP API, where consumers look up topics. A Herald node"
+                  + " closes it if this is empty, and uses the host of its HTTP port by default.");
   static final Setting<Duration> INACTIVE_PRODUCER_TIMEOUT =
       Setting.of("inactive-producer-timeout", DURATION, Duration.ofMinutes(5))
           .within(Duration.ofSeconds(1), YEAR)

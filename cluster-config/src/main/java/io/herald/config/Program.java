@@ -12,7 +12,7 @@ public enum Program {
   /** {@code herald start}: a full node with all settings. */
   HERALD(Map.of()),
 
-  /** A node that disables its own lookup service and console if it registers with nsqlookupds. */
+  /** A node that opens only nsqd's ports, unless the others have an address. */
   NSQD(Map.of()),
 
   /** Only the lookup service. */

@@ -40,7 +40,8 @@ final class SettingRules {
     checkArchive();
     checkSecret();
     checkTls();
-    checkHttpAuth();
+    checkAuth();
+    checkLookup();
     if (settings.console().proxyGraphite() && settings.console().graphiteUrl().isEmpty()) {
       throw reject(ConsoleSettings.PROXY_GRAPHITE, "also needs --graphite-url");
     }
@@ -203,21 +204,29 @@ final class SettingRules {
     }
   }
 
-  private void checkHttpAuth() {
-    HttpSettings http = settings.http();
-    if (http.httpAuth() == HttpSettings.Auth.NONE) {
-      return;
+  private void checkAuth() {
+    AuthSettings.Auth auth = settings.auth().auth();
+    boolean hasFile = !settings.auth().authFile().isEmpty();
+    if (auth == AuthSettings.Auth.NONE && hasFile) {
+      throw reject(AuthSettings.AUTH_FILE, "also needs --auth=token or --auth=certificate");
     }
-    if (http.httpAuthFile().isEmpty()) {
-      throw reject(HttpSettings.HTTP_AUTH, "also needs --http-auth-file");
+    if (auth != AuthSettings.Auth.NONE && !hasFile) {
+      throw reject(AuthSettings.AUTH, "also needs --auth-file");
     }
-    boolean verified =
-        settings.tls().tlsClientAuthPolicy() == TlsSettings.ClientAuthPolicy.REQUIRE_VERIFY;
-    if (http.httpAuth() == HttpSettings.Auth.CERTIFICATE && !verified) {
+    if (auth == AuthSettings.Auth.CERTIFICATE && !settings.tls().verifiesClients()) {
       throw reject(
-          HttpSettings.HTTP_AUTH,
+          AuthSettings.AUTH,
           "also needs --tls-client-auth-policy=require-verify, because an unverified certificate"
               + " does not identify its owner");
+    }
+  }
+
+  private void checkLookup() {
+    LookupSettings lookup = settings.lookup();
+    if (lookup.lookupTcpAddress().isPresent() && lookup.lookupHttpAddress().isEmpty()) {
+      throw reject(
+          LookupSettings.LOOKUP_TCP_ADDRESS,
+          "also needs --lookup-http-address, which registered nsqds query for channels");
     }
   }
 

@@ -23,7 +23,7 @@ public final class SettingTable {
           new Group("NSQ protocol", BROKER.get(true)),
           new Group("Limits and event loops", BROKER.get(false)),
           new Group("TLS", Setting.of(TlsSettings.class)),
-          new Group("AUTH", Setting.of(AuthSettings.class)),
+          new Group("Authentication", Setting.of(AuthSettings.class)),
           new Group("Store", Setting.of(StoreSettings.class)),
           new Group("Archive", Setting.of(ArchiveSettings.class)),
           new Group("Cassandra", Setting.of(CassandraSettings.class)),

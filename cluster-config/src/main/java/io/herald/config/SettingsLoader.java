@@ -82,14 +82,11 @@ public final class SettingsLoader {
     SettingTable.all().forEach(loader::fallBack);
     UpstreamSettings.ALL.forEach(loader::fallBack);
     if (program.isNode()) {
-      loader.bindConsoleToHttpHost();
+      loader.placeAddedListeners(program);
       loader.applyPortOffset();
       loader.applyReplicatedDefaults();
       loader.deriveClusterAddress();
       loader.announceClusterAddress();
-    }
-    if (program == Program.NSQD) {
-      loader.disableBuiltInLookup();
     }
     return loader.loaded();
   }
@@ -137,20 +134,6 @@ public final class SettingsLoader {
     originsByName.putIfAbsent(setting.name(), SettingOrigin.DEFAULT);
   }
 
-  /**
-   * Disables the built-in lookup service and console. An nsqd that registers with nsqlookupds may
-   * share a machine with an nsqlookupd or an nsqadmin, so it must leave their ports free.
-   */
-  private void disableBuiltInLookup() {
-    List<?> lookupds = (List<?>) valuesByName.get(LookupSettings.LOOKUPD_TCP_ADDRESS.name());
-    if (!lookupds.isEmpty()) {
-      Endpoint unseen = new Endpoint("127.0.0.1", 0);
-      putDefault(LookupSettings.LOOKUP_TCP_ADDRESS, unseen);
-      putDefault(LookupSettings.LOOKUP_HTTP_ADDRESS, unseen);
-      putDefault(ConsoleSettings.CONSOLE_ADDRESS, Optional.empty());
-    }
-  }
-
   /** Replaces the value of a setting that no source provides. */
   private <T> void putDefault(Setting<T> setting, T value) {
     if (originsByName.get(setting.name()).kind() == SettingOrigin.Kind.DEFAULT) {
@@ -158,14 +141,49 @@ public final class SettingsLoader {
     }
   }
 
-  /** Binds the console to the HTTP host so that it is not exposed to additional networks. */
-  private void bindConsoleToHttpHost() {
-    Endpoint http = (Endpoint) valuesByName.get(HttpSettings.HTTP_ADDRESS.name());
-    putDefault(ConsoleSettings.CONSOLE_ADDRESS, Optional.of(ConsoleSettings.defaultAddress(http)));
+  /**
+   * Chooses the defaults for the listeners that nsqd does not have. They never expose a node to
+   * more networks than its HTTP port does. In the place of an nsqd, they stay closed, because an
+   * nsqlookupd or an nsqadmin may need their ports.
+   */
+  private void placeAddedListeners(Program program) {
+    Optional<String> http =
+        Optional.of(hostFor(value(HttpSettings.HTTP_ADDRESS)))
+            .filter(any -> program != Program.NSQD);
+    putDefaultHost(ConsoleSettings.CONSOLE_ADDRESS, http);
+    putDefaultHost(LookupSettings.LOOKUP_HTTP_ADDRESS, http);
+
+    boolean authenticates =
+        value(AuthSettings.AUTH) != AuthSettings.Auth.NONE
+            || !value(AuthSettings.AUTH_HTTP_ADDRESS).isEmpty()
+            || value(TlsSettings.TLS_CLIENT_AUTH_POLICY)
+                == TlsSettings.ClientAuthPolicy.REQUIRE_VERIFY;
+    Endpoint tcp = value(BrokerSettings.TCP_ADDRESS);
+    putDefaultHost(
+        LookupSettings.LOOKUP_TCP_ADDRESS,
+        value(LookupSettings.LOOKUP_HTTP_ADDRESS)
+            .filter(any -> program != Program.NSQD && !authenticates)
+            .map(lookup -> hostFor(lookup.isAllInterfaces() ? tcp : lookup)));
+  }
+
+  /** The host for a listener that follows this one; loopback for a Unix socket. */
+  private static String hostFor(Endpoint followed) {
+    return followed.isPath() ? "127.0.0.1" : followed.host();
+  }
+
+  /** Moves a listener's default port to a host, or closes it if there is none. */
+  private void putDefaultHost(Setting<Optional<Endpoint>> listener, Optional<String> host) {
+    int port = listener.defaultValue().orElseThrow().port();
+    putDefault(listener, host.map(name -> new Endpoint(name, port)));
+  }
+
+  @SuppressWarnings("unchecked") // the map holds the value that this same setting parsed
+  private <T> T value(Setting<T> setting) {
+    return (T) valuesByName.get(setting.name());
   }
 
   private int portOffset() {
-    return (Integer) valuesByName.get(NodeSettings.PORT_OFFSET.name());
+    return value(NodeSettings.PORT_OFFSET);
   }
 
   /** Moves the ports that no source provides, and keeps nodes on one machine distinguishable. */
@@ -173,18 +191,16 @@ public final class SettingsLoader {
     if (portOffset() == 0) {
       return;
     }
-    for (Setting<Endpoint> port :
-        List.of(
-            BrokerSettings.TCP_ADDRESS,
-            HttpSettings.HTTP_ADDRESS,
-            LookupSettings.LOOKUP_TCP_ADDRESS,
-            LookupSettings.LOOKUP_HTTP_ADDRESS)) {
+    for (var port : List.of(BrokerSettings.TCP_ADDRESS, HttpSettings.HTTP_ADDRESS)) {
       putDefault(port, shifted(port.defaultValue()));
     }
-    for (Setting<Optional<Endpoint>> port :
-        List.of(HttpSettings.HTTPS_ADDRESS, ConsoleSettings.CONSOLE_ADDRESS)) {
-      Optional<?> address = (Optional<?>) valuesByName.get(port.name());
-      putDefault(port, address.map(Endpoint.class::cast).map(this::shifted));
+    for (var port :
+        List.of(
+            HttpSettings.HTTPS_ADDRESS,
+            LookupSettings.LOOKUP_TCP_ADDRESS,
+            LookupSettings.LOOKUP_HTTP_ADDRESS,
+            ConsoleSettings.CONSOLE_ADDRESS)) {
+      putDefault(port, value(port).map(this::shifted));
     }
     putDefault(NodeSettings.NODE_NAME, NodeSettings.defaultName("-" + portOffset()));
   }
@@ -194,7 +210,7 @@ public final class SettingsLoader {
   }
 
   private boolean isReplicated() {
-    return valuesByName.get(StoreSettings.STORE.name()) == StoreSettings.Kind.REPLICATED;
+    return value(StoreSettings.STORE) == StoreSettings.Kind.REPLICATED;
   }
 
   private void applyReplicatedDefaults() {
@@ -209,7 +225,7 @@ public final class SettingsLoader {
    */
   private void deriveClusterAddress() {
     ClusterSettings cluster = (ClusterSettings) group(ClusterSettings.class);
-    Path data = (Path) valuesByName.get(NodeSettings.DATA_PATH.name());
+    Path data = value(NodeSettings.DATA_PATH);
     var own = new OwnAddress(cluster.clusterSeed(), Endpoint.CLUSTER_PORT + portOffset(), data);
     boolean mayBeReached = cluster.isAuthenticated() || cluster.clusterOpen();
     if (cluster.clusterAddress().isEmpty()
@@ -226,9 +242,7 @@ public final class SettingsLoader {
    * machine's name.
    */
   private void announceClusterAddress() {
-    Optional<?> cluster = (Optional<?>) valuesByName.get(ClusterSettings.CLUSTER_ADDRESS.name());
-    cluster
-        .map(Endpoint.class::cast)
+    value(ClusterSettings.CLUSTER_ADDRESS)
         .filter(Endpoint::isExternal)
         .ifPresent(address -> putDefault(BrokerSettings.BROADCAST_ADDRESS, address.host()));
   }
@@ -245,11 +259,9 @@ public final class SettingsLoader {
         type, each -> valuesByName.get(RecordReader.kebabCase(each.getName())));
   }
 
-  @SuppressWarnings("unchecked") // the map holds the value that this same setting parsed
   private <T> LoadedSettings.Value effective(Setting<T> setting) {
-    T value = (T) valuesByName.get(setting.name());
     return new LoadedSettings.Value(
-        setting.name(), setting.write(value), originsByName.get(setting.name()));
+        setting.name(), setting.write(value(setting)), originsByName.get(setting.name()));
   }
 
   /**

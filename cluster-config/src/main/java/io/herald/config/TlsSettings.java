@@ -60,6 +60,11 @@ public record TlsSettings(
     return !tlsCert.isEmpty();
   }
 
+  /** Whether TLS clients need a certificate from a trusted CA. */
+  public boolean verifiesClients() {
+    return tlsClientAuthPolicy == ClientAuthPolicy.REQUIRE_VERIFY;
+  }
+
   /** Which clients must use TLS. */
   public enum Required {
     FALSE,

@@ -28,9 +28,9 @@ class BadValuesTest {
       value = {
         "--tcp-address=4150 | host:port with a port from 0 to 65535 (0 picks a free port), or a path"
             + " with a slash",
-        "--lookup-tcp-address=localhost:65536 | host:port with a port from 0 to 65535 (0 picks a free port)",
-        "--lookup-tcp-address=/run/nsqd.sock | host:port with a port from 0 to 65535 (0 picks a free port)",
-        "--lookup-tcp-address=::1:4150 | host:port with a port from 0 to 65535 (0 picks a free port)",
+        "--lookup-tcp-address=localhost:65536 | host:port with a port from 0 to 65535 (0 picks a free port), or empty",
+        "--lookup-tcp-address=/run/nsqd.sock | host:port with a port from 0 to 65535 (0 picks a free port), or empty",
+        "--lookup-tcp-address=::1:4150 | host:port with a port from 0 to 65535 (0 picks a free port), or empty",
         "--https-address=4152 | host:port with a port from 0 to 65535 (0 picks a free port), or"
             + " empty",
         "--node-id=1024 | a whole number from 0 to 1023",
@@ -82,7 +82,7 @@ class BadValuesTest {
         "--frobnicate=1 | unknown flag --frobnicate: herald start --help lists all settings",
         "start | unexpected argument 'start'; write settings as --name=value",
         "--lookup-tcp-address | --lookup-tcp-address (flag): needs a value: host:port with a port"
-            + " from 0 to 65535 (0 picks a free port)",
+            + " from 0 to 65535 (0 picks a free port), or empty",
         "--tls-cert=a.pem | --tls-cert=a.pem (flag): also needs --tls-key",
         "--tls-key=a.pem | --tls-key=a.pem (flag): also needs --tls-cert",
         "--tls-required | --tls-required=true (flag): needs --tls-cert and --tls-key",
@@ -107,9 +107,11 @@ class BadValuesTest {
             + " uses the next port, for Raft",
         "--cluster-secret=short | --cluster-secret=******** (flag): must be at least 16 characters"
             + " long and hard to guess, without repetitions, sequences or common words. Generate one with: openssl rand -hex 16",
-        "--http-auth=token | --http-auth=token (flag): also needs --http-auth-file",
-        "--http-auth=certificate --http-auth-file=f --tls-cert=c --tls-key=k"
-            + " --tls-client-auth-policy=require | --http-auth=certificate (flag): also needs"
+        "--auth=token | --auth=token (flag): also needs --auth-file",
+        "--auth-file=f | --auth-file=f (flag): also needs --auth=token or --auth=certificate",
+        "--lookup-tcp-address=:1 --lookup-http-address= | --lookup-tcp-address=0.0.0.0:1 (flag): also needs --lookup-http-address, which registered nsqds query for channels",
+        "--auth=certificate --auth-file=f --tls-cert=c --tls-key=k"
+            + " --tls-client-auth-policy=require | --auth=certificate (flag): also needs"
             + " --tls-client-auth-policy=require-verify, because an unverified certificate does not"
             + " identify its owner",
       })

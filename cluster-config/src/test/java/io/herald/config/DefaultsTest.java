@@ -22,8 +22,8 @@ class DefaultsTest {
     assertThat(settings.http().httpMaxConnections()).isEqualTo(1024);
     assertThat(settings.http().metricsDetail()).isEqualTo(HttpSettings.MetricsDetail.CHANNELS);
     assertThat(settings.console().consoleAddress()).contains(new Endpoint("0.0.0.0", 4171));
-    assertThat(settings.lookup().lookupTcpAddress()).isEqualTo(new Endpoint("0.0.0.0", 4160));
-    assertThat(settings.lookup().lookupHttpAddress()).isEqualTo(new Endpoint("0.0.0.0", 4161));
+    assertThat(settings.lookup().lookupTcpAddress()).contains(new Endpoint("0.0.0.0", 4160));
+    assertThat(settings.lookup().lookupHttpAddress()).contains(new Endpoint("0.0.0.0", 4161));
     assertThat(settings.lookup().lookupdTcpAddress()).isEmpty();
     assertThat(settings.cluster().clusterAddress()).isEmpty();
     assertThat(settings.cluster().clusterBindAddress()).isEmpty();
@@ -121,14 +121,14 @@ class DefaultsTest {
     assertThat(settings.auth())
         .isEqualTo(
             new AuthSettings(
+                AuthSettings.Auth.NONE,
+                "",
                 List.of(),
                 AuthSettings.RequestMethod.GET,
                 Duration.ofSeconds(2),
                 Duration.ofSeconds(5)));
-    assertThat(settings.auth().isEnabled()).isFalse();
+    assertThat(settings.auth().hasServers()).isFalse();
     assertThat(settings.http().httpsAddress()).contains(new Endpoint("0.0.0.0", 4152));
-    assertThat(settings.http().httpAuth()).isEqualTo(HttpSettings.Auth.NONE);
-    assertThat(settings.http().httpAuthFile()).isEmpty();
     assertThat(settings.http().allowedHost()).isEmpty();
     assertThat(settings.cluster().isAuthenticated()).isFalse();
   }
@@ -220,8 +220,8 @@ class DefaultsTest {
     assertThat(second.broker().tcpAddress()).hasToString("0.0.0.0:4250");
     assertThat(second.http().httpAddress()).hasToString("127.0.0.1:8080");
     assertThat(second.http().httpsAddress()).contains(Endpoint.allInterfaces(4252));
-    assertThat(second.lookup().lookupTcpAddress()).hasToString("0.0.0.0:4260");
-    assertThat(second.lookup().lookupHttpAddress()).hasToString("0.0.0.0:4261");
+    assertThat(second.lookup().lookupTcpAddress()).contains(new Endpoint("127.0.0.1", 4260));
+    assertThat(second.lookup().lookupHttpAddress()).contains(new Endpoint("127.0.0.1", 4261));
     assertThat(second.console().consoleAddress()).contains(new Endpoint("127.0.0.1", 4271));
     assertThat(second.cluster().advertisedAddress()).hasToString("127.0.0.1:4650");
     assertThat(second.node().nodeName()).endsWith("-100");

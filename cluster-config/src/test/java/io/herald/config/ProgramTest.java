@@ -7,9 +7,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The NSQ servers start with their own flags and config files. */
 class ProgramTest {
@@ -33,8 +35,8 @@ class ProgramTest {
                 "-verbose")
             .settings()
             .lookup();
-    assertThat(lookup.lookupTcpAddress()).isEqualTo(Endpoint.parse(":1"));
-    assertThat(lookup.lookupHttpAddress()).isEqualTo(Endpoint.parse("127.0.0.1:2"));
+    assertThat(lookup.lookupTcpAddress()).contains(Endpoint.parse(":1"));
+    assertThat(lookup.lookupHttpAddress()).contains(Endpoint.parse("127.0.0.1:2"));
     assertThatThrownBy(() -> load(Program.NSQLOOKUPD, "--mem-queue-size=1"))
         .hasMessage("unknown flag --mem-queue-size: nsqlookupd --help lists all flags");
     assertThatThrownBy(() -> load(Program.NSQLOOKUPD, "--tcp-address=x"))
@@ -104,19 +106,35 @@ class ProgramTest {
     assertThat(loaded.warnings()).singleElement().asString().startsWith("statsd_gauge_format ");
   }
 
-  @Test
-  void anNsqdWithExternalLookupdsLeavesTheirPortsFree() {
-    LoadedSettings alone = load(Program.NSQD);
-    assertThat(alone.settings()).isEqualTo(load(Program.HERALD).settings());
-    Settings beside = load(Program.NSQD, "--lookupd-tcp-address=l:4160").settings();
-    assertThat(beside.lookup().lookupTcpAddress()).isEqualTo(Endpoint.parse("127.0.0.1:0"));
-    assertThat(beside.lookup().lookupHttpAddress()).isEqualTo(Endpoint.parse("127.0.0.1:0"));
-    assertThat(beside.console().consoleAddress()).isEqualTo(Optional.empty());
+  @ParameterizedTest(name = "{0} {1}")
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          HERALD | --log-level=info                                      | 0.0.0.0:4160 0.0.0.0:4161 0.0.0.0:4171
+          HERALD | --http-address=10.0.0.1:1                             | 10.0.0.1:4160 10.0.0.1:4161 10.0.0.1:4171
+          HERALD | --tcp-address=10.0.0.1:1                              | 10.0.0.1:4160 0.0.0.0:4161 0.0.0.0:4171
+          HERALD | --http-address=[::1]:1 --port-offset=1                | [::1]:4161 [::1]:4162 [::1]:4172
+          HERALD | --tcp-address=/tmp/t --http-address=/tmp/h            | 127.0.0.1:4160 127.0.0.1:4161 127.0.0.1:4171
+          HERALD | --lookup-http-address=10.0.0.1:1                      | 10.0.0.1:4160 10.0.0.1:1 0.0.0.0:4171
+          HERALD | --lookup-http-address=                                | - - 0.0.0.0:4171
+          HERALD | --auth=token --auth-file=f                            | - 0.0.0.0:4161 0.0.0.0:4171
+          HERALD | --auth-http-address=a:1                               | - 0.0.0.0:4161 0.0.0.0:4171
+          HERALD | --tls-cert=c --tls-key=k --tls-client-auth-policy=require-verify | - 0.0.0.0:4161 0.0.0.0:4171
+          HERALD | --auth=token --auth-file=f --lookup-tcp-address=:4160 | 0.0.0.0:4160 0.0.0.0:4161 0.0.0.0:4171
+          NSQD   | --log-level=info                                      | - - -
+          NSQD   | --port-offset=100                                     | - - -
+          NSQD   | --lookup-http-address=:1 --console-address=:2         | - 0.0.0.0:1 0.0.0.0:2
+          """)
+  void theListenersThatNsqdLacksAreNoMoreExposedThanTheOthers(
+      Program program, String flags, String expected) {
+    Settings settings = load(program, flags.split(" ", -1)).settings();
     assertThat(
-            load(Program.NSQD, "--lookupd-tcp-address=l:4160", "--console-address=:1")
-                .settings()
-                .console()
-                .consoleAddress())
-        .isPresent();
+            Stream.of(
+                    settings.lookup().lookupTcpAddress(),
+                    settings.lookup().lookupHttpAddress(),
+                    settings.console().consoleAddress())
+                .map(address -> address.map(Endpoint::toString).orElse("-")))
+        .containsExactly(expected.split(" ", -1));
   }
 }

@@ -57,8 +57,8 @@ final class Samples {
       statsd-udp-packet-size 1400
       statsd-exclude-ephemeral true
       https-address       127.0.0.1:5159
-      http-auth           token
-      http-auth-file      /etc/herald/http-auth.conf
+      auth                token
+      auth-file           /etc/herald/http-auth.conf
       allowed-host        nsq.example
       metrics-detail   topics
       cluster-tls-path    /etc/herald/cluster

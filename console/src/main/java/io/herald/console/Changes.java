@@ -9,7 +9,6 @@ import io.herald.console.Nodes.Problem;
 import io.herald.console.Nodes.Reply;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
-import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpSite;
 import java.util.ArrayList;
@@ -247,7 +246,7 @@ record Changes(
     return nodes.gather(user, List.of(node), any -> reply).thenApply(Changes::outcome);
   }
 
-  /** Drains a node through its lookup port, which serves the cluster endpoints. */
+  /** Drains a node through its lookup port, or through its HTTP port if it has none. */
   private CompletionStage<Outcome> drain(ConsoleUser user, String name, String query) {
     Node node = nodes.named(name);
     String target = "/cluster/drain?" + query;
@@ -256,9 +255,8 @@ record Changes(
     }
     Endpoint port =
         cluster.get().members().stream()
-            .filter(member -> member.httpAddress().equals(name))
-            .map(MemberResponse::lookupHttpAddress)
-            .filter(address -> !address.isEmpty())
+            .filter(member -> member.httpAddress().equals(name) && node.isHerald())
+            .map(member -> member.lookupHttpAddress().isEmpty() ? name : member.lookupHttpAddress())
             .map(Endpoint::parse)
             .findFirst()
             .orElseThrow(() -> new HttpError(409, "NOT_HERALD", "the console cannot stop an nsqd"));

@@ -13,7 +13,7 @@ import akka.util.ByteString;
 import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
 import io.herald.cluster.runtime.ClientMemory;
-import io.herald.config.HttpSettings;
+import io.herald.config.AuthSettings;
 import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
@@ -150,7 +150,7 @@ public final class ConsoleSite implements HttpSite {
     Upstream upstream = new Upstream(settings.upstream(), client, runtime.executor());
     return new ConsoleSite(
         runtime,
-        HttpGate.start(runtime.system(), settings, Optional.empty(), () -> 0),
+        HttpGate.open(runtime.system(), settings),
         settings,
         new Nodes.Place(
             Optional.empty(),
@@ -176,7 +176,7 @@ public final class ConsoleSite implements HttpSite {
     this.place = place;
     boolean isSecure = HttpPort.CONSOLE.requirements(settings).scheme() == HttpPort.Scheme.HTTPS;
     this.sessions = new Sessions(settings.console(), isSecure, System::nanoTime);
-    boolean isAlone = settings.http().httpAuth() == HttpSettings.Auth.CERTIFICATE;
+    boolean isAlone = settings.auth().auth() == AuthSettings.Auth.CERTIFICATE;
     Nodes nodes = new Nodes(runtime, place, isAlone, client);
     CounterPoller poller = new CounterPoller(nodes, broker);
     this.root = settings.console().root();
@@ -468,7 +468,7 @@ public final class ConsoleSite implements HttpSite {
     }
     if (gate.callerOf(ConsoleUser.withToken(request, token)).isEmpty()) {
       HttpGate.refused("", request, runtime, 401);
-      throw new HttpError(401, "UNAUTHORIZED");
+      throw new HttpError(401, "INVALID_TOKEN");
     }
     return Responses.json(new byte[0]).addHeader(sessions.begin(token));
   }

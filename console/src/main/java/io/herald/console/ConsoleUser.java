@@ -7,9 +7,9 @@ import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.Role;
 import io.herald.broker.request.Cancellation;
-import io.herald.http.access.Caller;
-import io.herald.http.access.Role;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
@@ -48,7 +48,7 @@ record ConsoleUser(HttpRequest request, Caller caller) {
   static ConsoleUser of(HttpRequest request, HttpGate gate) {
     return gate.callerOf(request)
         .map(caller -> new ConsoleUser(request, caller))
-        .orElseThrow(() -> new HttpError(401, "UNAUTHORIZED"));
+        .orElseThrow(() -> HttpGate.unauthenticated(request));
   }
 
   /** A copy of the request with this token replacing the original one. */
@@ -134,6 +134,7 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     }
     ask = ask.addAttribute(HttpConnection.CANCELLATION, cancellation(method, target));
     ask = copy(Exchange.BODY_MEMORY, copy(ResponseMemory.OF_REQUEST, ask));
+    ask = copy(HttpGate.GRANTED, ask);
     return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
   }
 

@@ -1,11 +1,11 @@
 package io.herald.console;
 
 import io.herald.broker.Broker;
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.Caller;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import java.io.IOException;

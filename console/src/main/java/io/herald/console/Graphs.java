@@ -3,9 +3,9 @@ package io.herald.console;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.stream.Collectors.joining;
 
+import io.herald.broker.auth.Caller;
 import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Node;
-import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.route.QueryParameters;
 import java.util.Comparator;

@@ -4,6 +4,8 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.Role;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.config.Endpoint;
@@ -20,8 +22,6 @@ import io.herald.console.MessageViews.Publishers;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
-import io.herald.http.access.Caller;
-import io.herald.http.access.Role;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
@@ -92,10 +92,23 @@ final class Views {
     this.cluster = cluster;
   }
 
-  /** The view with this name, or 404. */
+  /** The view with this name, or 404. All but {@code me} need the read role for their topic. */
   View named(String name) {
+    if (name.equals("me")) {
+      return this::me;
+    }
+    View view = ofCluster(name);
+    return (user, query) -> {
+      user.requireRead();
+      if (!query.all("topic").stream().allMatch(topic -> topic.isEmpty() || user.maySee(topic))) {
+        throw new HttpError(403, "FORBIDDEN");
+      }
+      return view.answer(user, query);
+    };
+  }
+
+  private View ofCluster(String name) {
     return switch (name) {
-      case "me" -> this::me;
       case "overview" -> this::overview;
       case "topics" -> this::topics;
       case "topic" -> this::topic;
@@ -172,7 +185,6 @@ final class Views {
   }
 
   private CompletionStage<ClusterCounters> snapshot(ConsoleUser user) {
-    user.requireRead();
     return poller.observe(user).thenApply(gathered -> sum(gathered, user));
   }
 
@@ -393,7 +405,7 @@ final class Views {
 
   /** Builds a topic's page data, including its newest messages if {@code messages=N} is set. */
   private CompletionStage<TopicPage> topic(ConsoleUser user, QueryParameters query) {
-    String name = visible(user, query);
+    String name = query.require("topic", "MISSING_ARG_TOPIC");
     String topic = "?topic=" + Paths.encode(name);
     CompletionStage<MetricsSeries> history =
         graphs.history(Optional.empty(), user, query, "&topic=" + Paths.encode(name));
@@ -423,17 +435,8 @@ final class Views {
   }
 
   private CompletionStage<Publishers> publishers(ConsoleUser user, QueryParameters query) {
-    String topic = visible(user, query);
-    return snapshot(user).thenCompose(seen -> messageViews.publishers(user, topic));
-  }
-
-  /** The requested topic; 404 if the user may not see it. */
-  private static String visible(ConsoleUser user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    if (user.caller().isLimited() && !user.maySee(topic)) {
-      throw new HttpError(404, "TOPIC_NOT_FOUND");
-    }
-    return topic;
+    return snapshot(user).thenCompose(seen -> messageViews.publishers(user, topic));
   }
 
   private TopicRow row(ClusterCounters snapshot, String name) {
@@ -488,7 +491,7 @@ final class Views {
       List<Problem> problems) {}
 
   private CompletionStage<ChannelPage> channel(ConsoleUser user, QueryParameters query) {
-    String topic = visible(user, query);
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String channel = query.require("channel", "MISSING_ARG_CHANNEL");
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     long limit = query.number("limit", 1, ROWS_MAX, ROWS_DEFAULT);

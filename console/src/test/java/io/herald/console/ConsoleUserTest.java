@@ -6,7 +6,7 @@ import akka.http.javadsl.model.HttpRequest;
 import org.junit.jupiter.api.Test;
 
 class ConsoleUserTest {
-  /** Without --http-auth, the header is unused and must not fail the requests to other nodes. */
+  /** Without --auth, the header is unused and must not fail the requests to other nodes. */
   @Test
   void onlyAsciiCredentialsAreForwarded() {
     assertThat(forwarded("secret")).isEqualTo("Bearer secret");

@@ -9,6 +9,7 @@ import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import io.herald.broker.Broker;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.connection.ClientWatch;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
@@ -23,8 +24,6 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
-import io.herald.http.access.Caller;
-import io.herald.http.access.Role;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -34,7 +33,6 @@ import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.SessionPhase;
-import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -205,10 +203,10 @@ record ConsumeRoutes(Broker broker) {
             client(exchange),
             responded);
     CompletionStage<List<Received>> received = broker.receive(request);
-    exchange
-        .cancellation()
-        .during(received, until, () -> received.toCompletableFuture().cancel(false));
-    return received
+    Runnable cancel = () -> received.toCompletableFuture().cancel(false);
+    exchange.cancellation().during(received, until, cancel);
+    return exchange
+        .whileAuthorized(received, cancel)
         .thenApplyAsync(
             taken ->
                 Responses.json(
@@ -251,9 +249,7 @@ record ConsumeRoutes(Broker broker) {
       refuse(query, "delay", "cannot be combined with dead");
     }
     long delay = dead.isPresent() ? Settlement.NEVER : delayMillis(query);
-    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
-    boolean isDenied =
-        !caller.may(Role.PUBLISH) || !caller.mayUse(DeadLetterTopic.of(topic, channel, "").value());
+    boolean isDenied = !exchange.caller().orElse(Caller.ANONYMOUS).mayDeadLetter(topic, channel);
     if (query.find("id").isEmpty()) {
       return settle(
           exchange,

@@ -12,6 +12,7 @@ import akka.Done;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
@@ -30,7 +31,6 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
 import io.herald.config.StoreSettings;
-import io.herald.http.access.Caller;
 import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -237,7 +237,8 @@ public final class NsqdRoutes implements HttpSite {
     return CompletableFuture.supplyAsync(
         () -> {
           try {
-            return Responses.stream(status.backup(topics), beginBackup(exchange));
+            return exchange.whileAuthorized(
+                Responses.stream(status.backup(topics), beginBackup(exchange)));
           } catch (IllegalStateException other) {
             throw new HttpError(409, "NO_BACKUP", other.getMessage());
           }

@@ -6,6 +6,7 @@ import static io.herald.broker.stats.Count.GAVE_UP;
 import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
@@ -24,7 +25,6 @@ import io.herald.broker.stats.Transport;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.HeraldVersion;
-import io.herald.http.access.Caller;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBuffer;
 import io.herald.http.route.QueryParameters;

@@ -18,7 +18,7 @@
  *
  * <p>Callers are checked first, even before the path: each route declares its {@link
  * io.herald.http.route.Access}, and {@link io.herald.http.route.HttpGate} compares it with the
- * caller's roles and topics. With {@code --http-auth=none} every caller has access. Every use of an
+ * caller's roles and topics. With {@code --auth=none} every caller has access. Every use of an
  * administrative route is written to the {@link io.herald.http.route.AuditLog}.
  *
  * <p>Query parameters are checked next, against the {@link io.herald.http.route.ApiDescription},

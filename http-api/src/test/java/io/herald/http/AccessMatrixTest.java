@@ -196,9 +196,12 @@ class AccessMatrixTest {
     byte[] body = method.equals("GET") ? new byte[0] : "info".getBytes(UTF_8);
     Reply reply = probe.send(method, target, body, headers);
     int code = reply.code();
-    if (code == 401) {
-      assertRefused(reply, "UNAUTHORIZED", "the request needs a valid token");
+    if (code == 401 && headers.length == 0) {
+      assertRefused(reply, "UNAUTHORIZED", "the request needs a token");
       assertThat(reply.headers()).containsEntry("www-authenticate", "Bearer realm=\"herald\"");
+    } else if (code == 401) {
+      assertRefused(reply, "INVALID_TOKEN", "the token is invalid");
+      assertThat(reply.headers().get("www-authenticate")).endsWith("error=\"invalid_token\"");
     } else if (code == 403) {
       assertRefused(reply, "FORBIDDEN", "this caller lacks the required role");
     }

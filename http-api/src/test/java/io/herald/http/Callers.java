@@ -1,7 +1,7 @@
 package io.herald.http;
 
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.CallerFile;
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.CallerLine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -19,14 +19,15 @@ final class Callers {
   private final Map<String, String> tokensByName = new LinkedHashMap<>();
 
   Callers(Path directory) {
-    file = directory.resolve("http-auth");
+    file = directory.resolve("auth");
   }
 
   /** Adds a caller with a new token. */
   Callers token(String name, String roles, String... topics) {
     String token = BearerToken.random();
     tokensByName.put(name, token);
-    return line(CallerFile.line(name, BearerToken.hashText(token), roles, List.of(topics)));
+    return line(
+        CallerLine.of(name, BearerToken.hashText(token), roles, List.of(topics)).toString());
   }
 
   Callers line(String line) {
@@ -52,7 +53,7 @@ final class Callers {
 
   /** The flags for a node that uses this file. */
   String[] flags() {
-    return new String[] {"--http-auth=token", "--http-auth-file=" + file};
+    return new String[] {"--auth=token", "--auth-file=" + file};
   }
 
   /** The Authorization header for a caller, or an invalid token if the name is unknown. */

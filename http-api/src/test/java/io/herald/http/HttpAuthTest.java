@@ -42,7 +42,7 @@ class HttpAuthTest {
             .token("ops", "admin")
             .token("orders", "publish,read", "orders", "orders[.].*")
             .write();
-    node = TestNode.configured("herald.http.auth-file-interval = 20ms", callers.flags());
+    node = TestNode.configured("herald.auth-file-interval = 20ms", callers.flags());
     http = node.probe();
     audit = CapturedLog.of("audit");
     all = CapturedLog.all();
@@ -277,7 +277,7 @@ class HttpAuthTest {
 
     assertThatThrownBy(() -> TestNode.start(callers.flags()).close())
         .hasMessage(
-            "--http-auth-file " + callers.file() + " line 1: needs a name, a credential and roles");
+            "--auth-file " + callers.file() + " line 1: needs a name, a credential and roles");
   }
 
   private void client(long id, String topic) {

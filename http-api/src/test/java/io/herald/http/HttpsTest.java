@@ -215,8 +215,7 @@ class HttpsTest {
             .line("orders cn:orders-app publish orders")
             .line("ops \"dn:CN=Ops Team\" admin")
             .write();
-    String[] flags =
-        tls.mutualFlags("--http-auth=certificate", "--http-auth-file=" + callers.file());
+    String[] flags = tls.mutualFlags("--auth=certificate", "--auth-file=" + callers.file());
     try (TestNode node = TestNode.start(flags)) {
       HttpProbe orders = tls.probe(node, tls.client("orders-app"));
       HttpProbe ops = tls.probe(node, tls.client("Ops Team"));
@@ -241,9 +240,7 @@ class HttpsTest {
         new Callers(directory).token("ops", "admin").line("app cn:app publish").write();
     String[] flags =
         tls.mutualFlags(
-            "--tls-required=tcp-https",
-            "--http-auth=certificate",
-            "--http-auth-file=" + callers.file());
+            "--tls-required=tcp-https", "--auth=certificate", "--auth-file=" + callers.file());
     try (TestNode node = TestNode.start(flags)) {
       Reply plain = node.probe().send("GET", "/info", new byte[0], callers.header("ops"));
       assertThat(plain.code()).isEqualTo(403);

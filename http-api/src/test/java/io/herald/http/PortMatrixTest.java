@@ -3,17 +3,17 @@ package io.herald.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.auth.Authenticator;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.tls.ServerTls;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
+import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Endpoint;
-import io.herald.config.HttpSettings.Auth;
 import io.herald.config.SettingException;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings.ClientAuthPolicy;
 import io.herald.config.TlsSettings.Required;
-import io.herald.http.access.CallerFile;
 import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpPort;
@@ -89,7 +89,7 @@ class PortMatrixTest {
    * present; how HTTP callers authenticate; whether NSQ clients must AUTH; the expected
    * requirements.
    */
-  @ParameterizedTest(name = "TLS {0} {1}, --http-auth={2}, AUTH {3}")
+  @ParameterizedTest(name = "TLS {0} {1}, --auth={2}, AUTH {3}")
   @CsvFileSource(resources = MATRIX, delimiter = '|', numLinesToSkip = 1, emptyValue = "")
   void aPortHasTheExpectedRequirements(
       String required,
@@ -154,8 +154,8 @@ class PortMatrixTest {
         .formatted(
             tls,
             settings.tls().tlsClientAuthPolicy(),
-            settings.http().httpAuth().toString().toLowerCase(Locale.ROOT),
-            settings.auth().isEnabled() ? "yes" : "no");
+            settings.auth().auth().toString().toLowerCase(Locale.ROOT),
+            settings.auth().hasServers() ? "yes" : "no");
   }
 
   private static Settings settings(
@@ -168,8 +168,8 @@ class PortMatrixTest {
       flags.add("--tls-required=" + required.replace("required", "true"));
     }
     flags.add("--tls-client-auth-policy=" + certificates);
-    flags.add("--http-auth=" + httpAuth);
-    flags.add("--http-auth-file=" + callers.file());
+    flags.add("--auth=" + httpAuth);
+    flags.add("--auth-file=" + (httpAuth.equalsIgnoreCase("none") ? "" : callers.file()));
     flags.add("--auth-http-address=" + (auth ? "127.0.0.1:1" : ""));
     return Settings.ofFlags(flags.toArray(String[]::new));
   }
@@ -204,7 +204,7 @@ class PortMatrixTest {
     HttpRuntime runtime = HttpRuntime.of(nsqlookupd.system);
     ServerTls certificates = settings.tls().isEnabled() ? ServerTls.start(settings.tls()) : null;
     HttpGate gate =
-        HttpGate.start(nsqlookupd.system, settings, CallerFile.read(settings.http()), () -> 4152);
+        HttpGate.of(nsqlookupd.system, settings, Authenticator.of(settings), () -> 4152);
     LookupRoutes routes =
         new LookupRoutes(
             runtime,
@@ -228,7 +228,6 @@ class PortMatrixTest {
       tryOut(demands, listener.port(), "POST", "/topic/create?topic=t");
     } finally {
       listener.unbind();
-      gate.close();
       if (certificates != null) {
         certificates.close();
       }

@@ -5,12 +5,13 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.http.javadsl.model.HttpResponse;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.stats.ConnectionCounters;
+import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.http.access.CallerFile;
-import io.herald.http.access.CallerFileException;
 import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpRuntime;
@@ -31,13 +32,16 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
   final FixedStatus status = new FixedStatus();
   final ActorSystem<Void> system;
   private final HttpGate gate;
+  private final Authenticator authenticator;
 
   private TestLookup(Settings settings) {
     system = ActorSystem.create(Behaviors.empty(), "lookup-test", config());
     lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
     try {
-      gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), () -> 0);
-    } catch (CallerFileException unusable) {
+      authenticator = Authenticator.of(settings);
+      authenticator.startReloading(system);
+      gate = HttpGate.of(system, settings, authenticator, () -> 0);
+    } catch (TlsFileException | CallerFileException unusable) {
       system.terminate();
       throw new IllegalArgumentException(unusable);
     }
@@ -69,7 +73,7 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
 
   @Override
   public void close() {
-    gate.close();
+    authenticator.close();
     system.terminate();
     system
         .getWhenTerminated()

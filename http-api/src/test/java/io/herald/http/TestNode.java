@@ -3,6 +3,8 @@ package io.herald.http;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections.Port;
@@ -12,8 +14,6 @@ import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
 import io.herald.config.TlsSettings;
-import io.herald.http.access.CallerFile;
-import io.herald.http.access.CallerFileException;
 import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpListener;
 import io.herald.http.server.HttpPort;
@@ -45,6 +45,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
   final Nsqlookupds lookupds;
   final NsqdRoutes routes;
   final HttpGate gate;
+  private final Authenticator authenticator;
   private ServerTls tls;
   private HttpListener secure;
 
@@ -65,7 +66,9 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
             Nsqlookupds.Timing.of(Duration.ofSeconds(5)));
     AtomicReference<NodeInfo> info = new AtomicReference<>();
     try {
-      gate = HttpGate.start(system, settings, CallerFile.read(settings.http()), this::securePort);
+      authenticator = Authenticator.of(settings);
+      authenticator.startReloading(system);
+      gate = HttpGate.of(system, settings, authenticator, this::securePort);
       LookupRegistry lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
       routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);
       if (settings.tls().isEnabled()) {
@@ -136,7 +139,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
 
   @Override
   public void close() {
-    gate.close();
+    authenticator.close();
     if (tls != null) {
       tls.close();
     }

@@ -29,6 +29,11 @@ final class Rejection {
       problem = new Subject(topics.get(0), "").missing() + where;
     } else if (code.equals("CHANNEL_NOT_FOUND") && topics.size() == 1 && channels.size() == 1) {
       problem = new Subject(topics.get(0), channels.get(0)).missing() + where;
+    } else if (code.equals("UNAUTHORIZED")) {
+      problem = node + " requires a token; pass it with --token-file=FILE or HERALD_TOKEN_FILE";
+    } else if (code.equals("INVALID_TOKEN")) {
+      problem =
+          node + ": " + sentence + "; check --token-file, or HERALD_TOKEN and HERALD_TOKEN_FILE";
     } else if (sentence.isEmpty() || code.matches("NOT_FOUND|METHOD_NOT_ALLOWED")) {
       problem =
           "%s returned %d for %s%s"

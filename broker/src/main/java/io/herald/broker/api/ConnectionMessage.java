@@ -194,6 +194,11 @@ public sealed interface ConnectionMessage {
   /** The result of an auth query; empty if no server returned a valid response. */
   record AuthAnswered(Optional<AuthGrant> grant) implements Message {}
 
+  /** The callers file has changed, so the client may have lost its rights. */
+  enum CallersReloaded implements Message {
+    INSTANCE
+  }
+
   /** The channel or topic was deleted: close without a frame, like nsqd. */
   enum Disconnect implements Message, NodeMessage {
     INSTANCE

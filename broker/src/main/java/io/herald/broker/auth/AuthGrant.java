@@ -7,10 +7,12 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.auth.AuthServers.AuthFailure;
+import io.herald.broker.auth.Caller.Permission;
 import io.herald.protocol.text.RegexSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -18,13 +20,13 @@ import java.util.stream.Stream;
 /**
  * What an auth server allows a client to do, and for how long.
  *
- * @param identity a human-readable name for the client; may be empty
+ * @param caller has the response's identity as its name, and a permission for each authorization
  * @param identityUrl a page about the client; may be empty
  * @param ttl how long the grant is valid; positive and at most one year
- * @param authorizations a client may do anything that any of them allows
+ * @param heapBytes the estimated heap usage of this grant
  */
-public record AuthGrant(
-    String identity, String identityUrl, Duration ttl, List<Authorization> authorizations) {
+public record AuthGrant(Caller caller, String identityUrl, Duration ttl, long heapBytes) {
+
   private static final String PUBLISH = "publish";
   private static final String SUBSCRIBE = "subscribe";
 
@@ -55,13 +57,6 @@ public record AuthGrant(
       @JsonProperty("permissions") List<String> permissions) {}
 
   /**
-   * One entry of the response: what the client may do with topics whose names match a regex. As in
-   * nsqd, regexes are not anchored: {@code orders} also allows {@code old-orders}.
-   */
-  public record Authorization(
-      Pattern topic, List<Pattern> channels, boolean publishes, boolean subscribes) {}
-
-  /**
    * Parses a response.
    *
    * @throws AuthFailure if the response is invalid
@@ -80,15 +75,20 @@ public record AuthGrant(
       throw new AuthFailure("returned a ttl that is not positive");
     }
     RegexSet regexes = new RegexSet(RegexSet.FROM_OPERATOR);
-    List<Authorization> compiled = new ArrayList<>();
+    String identity = requireNonNullElse(answer.identity, "");
+    String identityUrl = requireNonNullElse(answer.identityUrl, "");
+    long heapBytes = (long) identity.length() + identityUrl.length();
+    List<Permission> permissions = new ArrayList<>();
     for (Entry entry : orEmpty(answer.authorizations)) {
-      compiled.add(compile(entry, regexes));
+      Authorization compiled = compile(entry, regexes);
+      permissions.add(compiled.permission());
+      heapBytes += compiled.heapBytes();
     }
     return new AuthGrant(
-        requireNonNullElse(answer.identity, ""),
-        requireNonNullElse(answer.identityUrl, ""),
+        new Caller(identity, permissions, true),
+        identityUrl,
         Duration.ofSeconds(Math.min(answer.ttl, TTL_MAX.toSeconds())),
-        List.copyOf(compiled));
+        heapBytes);
   }
 
   private static Authorization compile(Entry entry, RegexSet regexes) throws AuthFailure {
@@ -101,11 +101,7 @@ public record AuthGrant(
     }
     try {
       List<Pattern> channels = orEmpty(entry.channels).stream().map(regexes::compile).toList();
-      return new Authorization(
-          regexes.compile(entry.topic),
-          channels,
-          permissions.contains(PUBLISH) && matchesAny(channels, ""), // as in nsqd
-          permissions.contains(SUBSCRIBE));
+      return new Authorization(regexes.compile(entry.topic), channels, permissions);
     } catch (PatternSyntaxException wrong) {
       throw new AuthFailure("returned an invalid regex: " + wrong.getDescription());
     }
@@ -123,36 +119,30 @@ public record AuthGrant(
     return new AuthFailure("returned a body that is not a valid auth response");
   }
 
-  public boolean allowsPublish(String topic) {
-    return authorizations.stream()
-        .anyMatch(entry -> entry.publishes && entry.topic.matcher(topic).find());
-  }
+  /**
+   * A valid entry of the response. As in nsqd, its regexes are not anchored: {@code orders} also
+   * allows {@code old-orders}.
+   */
+  private record Authorization(Pattern topic, List<Pattern> channels, List<String> permissions) {
+    Permission permission() {
+      Set<Role> roles = EnumSet.noneOf(Role.class);
+      if (permissions.contains(PUBLISH) && hasChannel("")) { // as in nsqd
+        roles.add(Role.PUBLISH);
+      }
+      if (permissions.contains(SUBSCRIBE)) {
+        roles.add(Role.CONSUME);
+      }
+      return new Permission(roles, name -> topic.matcher(name).find(), this::hasChannel);
+    }
 
-  public boolean allowsSubscribe(String topic, String channel) {
-    return authorizations.stream()
-        .anyMatch(
-            entry ->
-                entry.subscribes
-                    && entry.topic.matcher(topic).find()
-                    && matchesAny(entry.channels, channel));
-  }
+    private boolean hasChannel(String name) {
+      return channels.stream().anyMatch(pattern -> pattern.matcher(name).find());
+    }
 
-  private static boolean matchesAny(List<Pattern> patterns, String text) {
-    return patterns.stream().anyMatch(pattern -> pattern.matcher(text).find());
-  }
-
-  /** The estimated heap usage of this grant, in bytes. */
-  public long heapBytes() {
-    return identity.length()
-        + identityUrl.length()
-        + authorizations.stream()
-            .flatMap(entry -> Stream.concat(Stream.of(entry.topic), entry.channels.stream()))
-            .mapToLong(regex -> REGEX_BYTES + (long) regex.programSize() * INSTRUCTION_BYTES)
-            .sum();
-  }
-
-  /** The number of entries, which nsqd calls {@code permission_count}. */
-  public int permissionCount() {
-    return authorizations.size();
+    long heapBytes() {
+      return Stream.concat(Stream.of(topic), channels.stream())
+          .mapToLong(regex -> REGEX_BYTES + (long) regex.programSize() * INSTRUCTION_BYTES)
+          .sum();
+    }
   }
 }

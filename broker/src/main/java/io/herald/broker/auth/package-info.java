@@ -1,7 +1,7 @@
 /**
- * AUTH: auth servers decide which clients may publish and subscribe (nsqd's auth server protocol).
- * {@link io.herald.broker.auth.AuthServers} queries them over HTTP, and {@link
- * io.herald.broker.auth.AuthGrant} is the result. The connection suspends command processing during
- * a query. Any failure denies access.
+ * Who a client is and what it may do, on every port. {@link io.herald.broker.auth.Authenticator}
+ * turns credentials into a {@link io.herald.broker.auth.Caller}, from one of two sources: the
+ * callers file ({@code --auth-file}), or nsqd's auth servers ({@code --auth-http-address}). Each
+ * port then asks that caller for the role that an operation needs. Any failure denies access.
  */
 package io.herald.broker.auth;

@@ -6,16 +6,18 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AuthAnswered;
 import io.herald.broker.auth.AuthGrant;
-import io.herald.broker.auth.AuthServers;
-import io.herald.broker.auth.AuthServers.AuthQuery;
+import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.Authenticator.Credentials;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.Role;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.config.AuthSettings;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.command.CommandDecoder.Unfinished;
-import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.frame.FrameEncoder;
@@ -25,33 +27,39 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
+import javax.security.auth.x500.X500Principal;
 
 /**
- * The authentication state of one connection: what its client may do, and for how long (NSQ
- * protocol, AUTH). The connection executes no commands while an auth query is pending. A command
- * that arrives after the grant has expired is held until the grant is renewed.
+ * The authentication state of one connection: who its client is, and for how long (NSQ protocol,
+ * AUTH). A caller from the callers file is known immediately, and is looked up again after each
+ * reload. For any other client, the connection executes no commands while an auth query is pending.
+ * A command that arrives after the grant has expired is held until the grant is renewed.
  *
  * <pre>
- *   unknown ──AUTH──► asking ──grant──► granted ──a command after the ttl──► asking …
- *                        └──no grant──► rejected, and the connection is closed
+ *   unknown ──a listed token or certificate──► listed ──removed from the file──► rejected
+ *      └──any other AUTH──► asking ──grant──► granted ──a command after the ttl──► asking …
+ *                              └──no grant──► rejected, and the connection is closed
  * </pre>
  */
 final class Authentication {
   /** Size of the cache of authorized topics, which avoids regex matching on every publish. */
   private static final int TOPICS_MAX = 64;
 
-  private final AuthServers servers;
+  private final Authenticator authenticator;
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
   private final ClientStats stats;
   private final String remoteIp;
-  private final Supplier<String> commonName;
   private final Set<TopicName> topics = new HashSet<>();
 
-  private byte[] secret;
-  private AuthGrant grant;
+  private byte[] secret = {}; // empty before AUTH
+  private Optional<X500Principal> subject = Optional.empty();
+  private Caller caller; // null until the client is known
+  private boolean isListed; // whether the caller is from the file, and so has no TTL
   private long expiresNanos;
+
+  /** The admitted subscription, or null. */
+  private Sub sub;
 
   /** The pending query, or null. */
   private CompletableFuture<AuthGrant> pendingQuery;
@@ -59,24 +67,18 @@ final class Authentication {
   /** The command waiting for a new grant, or null if AUTH itself is waiting. */
   private ClientCommand held;
 
-  /**
-   * Creates the state for a new connection. {@code commonName} supplies the common name of the
-   * client's TLS certificate for each query.
-   */
   Authentication(
-      AuthServers servers,
+      Authenticator authenticator,
       ActorRef<ConnectionMessage> self,
       OutboundQueue outbound,
       ClientStats stats,
-      String remoteIp,
-      Supplier<String> commonName) {
-    this.servers = servers;
+      String remoteIp) {
+    this.authenticator = authenticator;
     this.self = self;
     this.outbound = outbound;
     outbound.restrict();
     this.stats = stats;
     this.remoteIp = remoteIp;
-    this.commonName = commonName;
   }
 
   /** Whether an auth query is pending. */
@@ -84,13 +86,70 @@ final class Authentication {
     return pendingQuery != null;
   }
 
-  /** Handles AUTH by querying the auth servers with the secret from its body. */
+  /** The caller; null before any command has been admitted. */
+  Caller caller() {
+    return caller;
+  }
+
+  /** Records the subject of the client's certificate, after the TLS handshake. */
+  void secured(Optional<X500Principal> certified) {
+    subject = certified;
+  }
+
+  /** Handles AUTH. Its reply is queued now, or when the auth servers have responded. */
   void accept(Auth auth) throws ProtocolException {
-    if (grant != null) {
+    if (secret.length > 0) {
       throw new ProtocolException(ErrorCode.E_INVALID, "AUTH already set");
     }
     secret = Arrays.copyOfRange(auth.array(), auth.from(), auth.from() + auth.length());
-    ask();
+    if (findListed()) {
+      reply("");
+    } else {
+      ask();
+    }
+  }
+
+  private Credentials credentials() {
+    return new Credentials(remoteIp, stats.transport().tls(), secret, subject);
+  }
+
+  /** Looks up the client in the callers file, and returns whether it is there. */
+  private boolean findListed() {
+    Optional<Caller> listed = authenticator.listed(credentials());
+    if (listed.isPresent()) {
+      isListed = true;
+      identify(listed.get(), "");
+    }
+    return listed.isPresent();
+  }
+
+  private void identify(Caller known, String identityUrl) {
+    caller = known;
+    topics.clear();
+    stats.auth(new ClientAuth(!known.permissions().isEmpty(), known.name(), identityUrl));
+  }
+
+  /**
+   * Applies a reloaded callers file. Publishes are checked as they arrive, but a channel keeps
+   * delivering to its consumers, so a consumer that has lost a right must subscribe again.
+   *
+   * @throws ProtocolException if the connection must be closed
+   */
+  void reauthorize() throws ProtocolException {
+    if (!isListed) {
+      return;
+    }
+    boolean couldDeadLetter = sub != null && allowsDeadLetters(sub);
+    if (!findListed()) {
+      throw new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed: access has been revoked");
+    }
+    if (sub != null) {
+      requireConsume(sub);
+    }
+    if (couldDeadLetter && !allowsDeadLetters(sub)) {
+      throw new ProtocolException(
+          ErrorCode.E_UNAUTHORIZED, "AUTH no longer allows dead letters; subscribe again");
+    }
   }
 
   /** Whether the command may be executed now; if not, it is held. */
@@ -116,28 +175,45 @@ final class Authentication {
   }
 
   /** Whether the command may be executed now; if not, it is held. */
-  boolean admits(Sub sub) throws ProtocolException {
+  boolean admits(Sub wanted) throws ProtocolException {
     requireAuth("SUB");
     if (isExpired()) {
-      hold(sub);
+      hold(wanted);
       return false;
     }
-    if (!grant.allowsSubscribe(sub.topic().value(), sub.channel().value())) {
-      throw unauthorized(sub.word(), sub.topic().value(), sub.channel().value());
-    }
+    requireConsume(wanted);
+    sub = wanted;
     return true;
   }
 
-  /** Whether an admitted subscriber may also publish to its channel's default dead-letter topic. */
-  boolean allowsDeadLetters(Sub sub) {
-    return grant.allowsPublish(DeadLetterTopic.of(sub.topic(), sub.channel(), "").value());
+  private void requireConsume(Sub wanted) throws ProtocolException {
+    String topic = wanted.topic().value();
+    String channel = wanted.channel().value();
+    if (!caller.may(Role.CONSUME, topic, channel)) {
+      throw unauthorized(wanted.word(), topic, channel);
+    }
   }
 
-  /** Rejects a command if the client has not authenticated yet. */
-  private void requireAuth(String command) throws ProtocolException {
-    if (grant == null) {
-      throw new ProtocolException(ErrorCode.E_AUTH_FIRST, "AUTH required before " + command);
+  /** Whether an admitted subscriber may also publish to its channel's default dead-letter topic. */
+  boolean allowsDeadLetters(Sub admitted) {
+    return caller.mayDeadLetter(admitted.topic(), admitted.channel());
+  }
+
+  /** Rejects a command unless the client has sent AUTH, or its certificate identifies it. */
+  void requireAuth(String command) throws ProtocolException {
+    if (caller == null && !findListed()) {
+      throw authenticator.needsSecret()
+          ? new ProtocolException(ErrorCode.E_AUTH_FIRST, "AUTH required before " + command)
+          : notListed();
     }
+  }
+
+  private ProtocolException notListed() {
+    String problem =
+        authenticator.auth() == AuthSettings.Auth.TOKEN
+            ? "the token is invalid or has been revoked"
+            : "the subject of the client certificate is not in --auth-file";
+    return new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed: " + problem);
   }
 
   private void requirePublish(String command, TopicName topic) throws ProtocolException {
@@ -150,7 +226,7 @@ final class Authentication {
     if (topics.contains(topic)) {
       return true;
     }
-    boolean isAllowed = grant.allowsPublish(topic.value());
+    boolean isAllowed = caller.may(Role.PUBLISH, topic.value(), "");
     if (isAllowed) {
       remember(topic);
     }
@@ -158,7 +234,7 @@ final class Authentication {
   }
 
   private boolean isExpired() {
-    return NodeClock.monotonicNanos() - expiresNanos > 0;
+    return !isListed && NodeClock.monotonicNanos() - expiresNanos > 0;
   }
 
   private void remember(TopicName topic) {
@@ -168,16 +244,15 @@ final class Authentication {
     topics.add(topic);
   }
 
-  private void hold(ClientCommand command) {
+  private void hold(ClientCommand command) throws ProtocolException {
     held = command;
     ask();
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // sending to an actor cannot fail
-  private void ask() {
-    boolean tls = stats.transport().tls();
+  private void ask() throws ProtocolException {
     CompletableFuture<AuthGrant> asked =
-        servers.query(new AuthQuery(remoteIp, tls, commonName.get(), secret));
+        authenticator.query(credentials()).orElseThrow(this::notListed);
     pendingQuery = asked;
     asked.whenComplete(
         (answer, failure) -> {
@@ -196,27 +271,28 @@ final class Authentication {
     pendingQuery = null;
     AuthGrant answer =
         given.orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
-    grant = answer;
+    identify(answer.caller(), answer.identityUrl());
     expiresNanos = NodeClock.monotonicNanos() + answer.ttl().toNanos();
-    topics.clear();
-    boolean isAuthed = answer.permissionCount() > 0;
-    stats.auth(new ClientAuth(isAuthed, answer.identity(), answer.identityUrl()));
     if (held != null) {
       ClientCommand command = held;
       held = null;
       return command;
     }
-    if (!isAuthed) {
+    if (caller.permissions().isEmpty()) {
       throw new ProtocolException(ErrorCode.E_UNAUTHORIZED, "AUTH no authorizations found");
     }
+    reply(answer.identityUrl());
+    return null;
+  }
+
+  private void reply(String identityUrl) {
     ObjectNode reply =
         JsonNodeFactory.instance
             .objectNode()
-            .put("identity", answer.identity())
-            .put("identity_url", answer.identityUrl())
-            .put("permission_count", answer.permissionCount());
+            .put("identity", caller.name())
+            .put("identity_url", identityUrl)
+            .put("permission_count", caller.permissions().size());
     outbound.reply(FrameEncoder.response(reply.toString()));
-    return null;
   }
 
   /** Cancels the pending query when the connection closes. */

@@ -3,7 +3,8 @@ package io.herald.broker.connection;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicsProtocol;
-import io.herald.broker.auth.AuthServers;
+import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.tls.ServerTls;
@@ -14,7 +15,6 @@ import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.CommandDecoder;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 
 /**
  * Shared by all connections of a node.
@@ -22,9 +22,6 @@ import java.util.function.Function;
  * @param version the nsqd version in the reply to IDENTIFY
  * @param requiresTls whether every command except IDENTIFY requires TLS
  * @param tls the node's certificate; empty if TLS is not available
- * @param authServers authorize clients; empty if authentication is disabled
- * @param administration makes the changes to topics and channels that Youzan's commands ask for;
- *     the stage fails with a {@link io.herald.broker.request.BrokerException}
  */
 public record ConnectionContext(
     BrokerSettings settings,
@@ -35,8 +32,19 @@ public record ConnectionContext(
     Connections connections,
     boolean requiresTls,
     Optional<ServerTls> tls,
-    Optional<AuthServers> authServers,
-    Function<ClientCommand, CompletionStage<?>> administration) {
+    Authenticator authenticator,
+    Administration administration) {
+
+  /** Makes the changes to topics and channels that Youzan's commands ask for. */
+  @FunctionalInterface
+  public interface Administration {
+    /**
+     * Completes when the changes are durable. Fails with a {@link
+     * io.herald.broker.request.BrokerException}, also if the caller may not make them.
+     */
+    CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp);
+  }
+
   private static final int LINE_BYTES_MAX = 16 << 10; // as in nsqd
 
   CommandDecoder.Limits limits() {

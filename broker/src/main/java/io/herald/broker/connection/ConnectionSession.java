@@ -7,6 +7,7 @@ import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.Administered;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.ConnectionMessage.AuthAnswered;
+import io.herald.broker.api.ConnectionMessage.CallersReloaded;
 import io.herald.broker.api.ConnectionMessage.ChannelMessage;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
@@ -23,6 +24,7 @@ import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.auth.AuthGrant;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.connection.OutboundQueue.Ticket;
@@ -99,6 +101,7 @@ final class ConnectionSession {
 
   private final ConnectionContext context;
   private final long id;
+  private final String remoteIp;
   private final ClientStats stats;
   private final ActorRef<ConnectionMessage> self;
   private final Consumer<ActorRef<?>> watch;
@@ -108,7 +111,7 @@ final class ConnectionSession {
 
   private final LongConsumer heartbeats;
   private final Publishing publishing;
-  private final Authentication authentication; // null without auth servers
+  private final Authentication authentication; // null if clients are not authenticated
 
   private ClientMemory clientMemory;
   private TopicName chargedTopic; // null until the client publishes or subscribes
@@ -145,9 +148,6 @@ final class ConnectionSession {
 
   private boolean isUpgraded;
 
-  /** The common name of the client's certificate; empty without one. */
-  private String commonName = "";
-
   /** How the connection will end. */
   private enum Closing {
     NOT_YET,
@@ -173,6 +173,7 @@ final class ConnectionSession {
       LongConsumer heartbeats) {
     this.context = context;
     this.id = id;
+    this.remoteIp = remoteIp;
     this.stats = stats;
     this.self = self;
     this.watch = watch;
@@ -181,12 +182,9 @@ final class ConnectionSession {
     this.heartbeats = heartbeats;
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
-        context
-            .authServers()
-            .map(
-                servers ->
-                    new Authentication(servers, self, outbound, stats, remoteIp, () -> commonName))
-            .orElse(null);
+        context.authenticator().protectsTcp()
+            ? new Authentication(context.authenticator(), self, outbound, stats, remoteIp)
+            : null;
     this.client = NegotiatedSettings.defaults(context.settings(), remoteIp);
     heartbeats.accept(client.heartbeatMillis());
   }
@@ -515,6 +513,9 @@ final class ConnectionSession {
     } else if (command instanceof Auth auth) {
       authenticate(auth);
     } else if (command instanceof ClientCommand.CreateTopic) {
+      if (authentication != null) {
+        authentication.requireAuth(command.word());
+      }
       administer(command);
     } else if (!(command instanceof Nop)) {
       throw new AssertionError("unhandled " + command);
@@ -551,7 +552,7 @@ final class ConnectionSession {
       outbound.reply(
           FrameEncoder.response(
               client.reply(
-                  context.settings(), context.version(), context.authServers().isPresent())));
+                  context.settings(), context.version(), context.authenticator().needsSecret())));
     } else {
       outbound.ok();
     }
@@ -604,7 +605,9 @@ final class ConnectionSession {
 
   private void secured(SSLSession session) {
     stats.transport(stats.transport().secured(session.getProtocol(), session.getCipherSuite(), ""));
-    commonName = CertificateSubject.of(session).flatMap(CertificateSubject::commonName).orElse("");
+    if (authentication != null) {
+      authentication.secured(CertificateSubject.of(session));
+    }
   }
 
   private void notSecured(Throwable cause) {
@@ -655,10 +658,11 @@ final class ConnectionSession {
   /** Makes the changes that one of Youzan's commands asks for. Later commands wait for them. */
   private void administer(ClientCommand command) {
     administered = command;
+    Caller caller = authentication == null ? Caller.ANONYMOUS : authentication.caller();
     var unused =
         context
             .administration()
-            .apply(command)
+            .execute(command, caller, remoteIp)
             .whenComplete(
                 (done, failure) -> {
                   if (failure == null) {
@@ -822,6 +826,8 @@ final class ConnectionSession {
       }
     } else if (message instanceof AuthAnswered answered) {
       onAuthAnswered(answered);
+    } else if (message == CallersReloaded.INSTANCE) {
+      reauthorize();
     } else if (message == Administered.INSTANCE) {
       onAdministered();
     } else if (message instanceof Refused refused) {
@@ -885,6 +891,20 @@ final class ConnectionSession {
       refuse(violation);
     }
     execute();
+  }
+
+  private void reauthorize() {
+    try {
+      authentication.reauthorize();
+    } catch (ProtocolException revoked) {
+      if (subscription != null) { // the connection stays open until the client has read the error
+        subscription.stop();
+        sendSettlements();
+      }
+      if (closing == Closing.NOT_YET) {
+        refuse(revoked);
+      }
+    }
   }
 
   private void drain() {

@@ -2,6 +2,9 @@ package io.herald.broker.youzan;
 
 import akka.Done;
 import io.herald.broker.Broker;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.Role;
+import io.herald.broker.connection.ConnectionContext.Administration;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.OpenChannels;
@@ -17,17 +20,19 @@ import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.seek.ChannelSeek;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.config.HttpSettings;
+import io.herald.config.ChannelSettings;
 import io.herald.config.OrderBy;
-import io.herald.config.Settings;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.CreateTopic;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,44 +44,78 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes the changes that SUB_ORDERED, SUB_ADVANCED with a start position, and INTERNAL_CREATE_TOPIC
- * ask for, with the same requests as the HTTP API. The connection subscribes afterward.
+ * ask for, with the same requests and roles as the HTTP API. The connection subscribes afterward.
  */
-public final class YouzanCommands {
+public final class YouzanCommands implements Administration {
   private static final Logger LOG = LoggerFactory.getLogger(YouzanCommands.class);
 
   private final Broker broker;
 
-  /** Whether authentication is off. Otherwise no client is an admin: AUTH has no such right. */
-  private final boolean isOpen;
-
-  public YouzanCommands(Broker broker, Settings settings) {
+  public YouzanCommands(Broker broker) {
     this.broker = broker;
-    this.isOpen =
-        !settings.auth().isEnabled() && settings.http().httpAuth() == HttpSettings.Auth.NONE;
   }
 
-  /** Completes when the changes are durable, or fails with a {@link BrokerException}. */
-  public CompletionStage<?> execute(ClientCommand command) {
+  @Override
+  public CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp) {
     try {
       if (command instanceof CreateTopic create) {
+        requireAdmin(caller, create.topic(), create.word());
         return createTopic(create);
       }
       Sub sub = (Sub) command;
-      return sub.kind() == Sub.Kind.SUB_ORDERED ? order(sub) : seek(sub);
+      if (sub.kind() == Sub.Kind.SUB_ORDERED) {
+        return isAdmin(caller, sub.topic())
+            ? order(sub)
+            : requireOrdered(sub).thenCompose(ordered -> order(sub));
+      }
+      requireAdmin(caller, sub.topic(), "a start position");
+      return seek(sub);
     } catch (BrokerException refusal) {
       return CompletableFuture.failedStage(refusal);
     }
   }
 
-  private void requireAdmin(String action, String alternative) {
-    if (!isOpen) {
-      throw new BrokerException(
-          Reason.FORBIDDEN, action + " needs the admin role; use " + alternative + " over HTTP");
+  private static boolean isAdmin(Caller caller, TopicName topic) {
+    return caller.may(Role.ADMIN, topic.value(), "");
+  }
+
+  private static void requireAdmin(Caller caller, TopicName topic, String action) {
+    if (!isAdmin(caller, topic)) {
+      throw needsAdmin(topic, action);
     }
   }
 
+  private static BrokerException needsAdmin(TopicName topic, String action) {
+    return new BrokerException(Reason.FORBIDDEN, action + " needs the admin role for " + topic);
+  }
+
+  /** Ordering a channel slows down all of its consumers, so only an admin may choose it. */
+  private CompletionStage<Done> requireOrdered(Sub sub) {
+    return broker
+        .ask(sub.topic(), new ShowConfig())
+        .thenApply(answers -> answers.as(ConfigShown.class).get(0))
+        .thenApply(
+            shown ->
+                shown.hasOrderedTopic()
+                    || ChannelSettings.of(shown.values(Optional.of(sub.channel())))
+                        .orderBy()
+                        .isSet())
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.unwrap(failure) instanceof BrokerException refusal
+                        && refusal.reason() == Reason.TOPIC_NOT_FOUND
+                    ? CompletableFuture.completedStage(false)
+                    : CompletableFuture.failedStage(failure))
+        .thenApply(
+            isOrdered -> {
+              if (!isOrdered) {
+                throw needsAdmin(sub.topic(), "SUB_ORDERED on a channel without order-by");
+              }
+              return Done.getInstance();
+            });
+  }
+
   private CompletionStage<?> createTopic(CreateTopic create) {
-    requireAdmin(create.word(), "/topic/create");
     int count = create.partition() + 1;
     return broker
         .createTopic(create.topic(), count, false)
@@ -131,7 +170,6 @@ public final class YouzanCommands {
 
   /** As in Youzan's nsqd, only the first consumer chooses where the channel continues. */
   private CompletionStage<?> seek(Sub sub) {
-    requireAdmin("a start position", "/channel/seek");
     SeekTarget target;
     try {
       target = SeekTarget.ofYouzan(sub.start());

@@ -121,8 +121,8 @@ class AuthFailuresTest {
                   requests.add(turn + read(peer)); // and closes without responding
                 });
         AuthServers servers = asking("--auth-http-request-method=" + method, server.address())) {
-      assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
-      assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
+      assertThat(answer(servers.query(query("s"))).caller().permissions()).hasSize(1);
+      assertThat(answer(servers.query(query("s"))).caller().permissions()).hasSize(1);
       assertThat(requests.stream().map(request -> request.charAt(0)).toList())
           .as("the connections that were used")
           .containsExactly('0', '0', '1');

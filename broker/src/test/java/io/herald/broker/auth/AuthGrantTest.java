@@ -64,8 +64,8 @@ class AuthGrantTest {
       boolean subscribes)
       throws AuthFailure {
     AuthGrant grant = grant(entry(topicRegex, split(channels), split(permissions)));
-    assertThat(grant.allowsPublish(topic)).isEqualTo(publishes);
-    assertThat(grant.allowsSubscribe(topic, "ch")).isEqualTo(subscribes);
+    assertThat(grant.caller().may(Role.PUBLISH, topic, "")).isEqualTo(publishes);
+    assertThat(grant.caller().may(Role.CONSUME, topic, "ch")).isEqualTo(subscribes);
   }
 
   @Test
@@ -75,13 +75,13 @@ class AuthGrantTest {
             entry("^a$", List.of("^one$"), List.of("subscribe")),
             entry("^b$", List.of("^two$"), List.of("subscribe", "publish")),
             entry("^c$", List.of(".*"), List.of("publish")));
-    assertThat(grant.permissionCount()).isEqualTo(3);
-    assertThat(grant.allowsSubscribe("a", "one")).isTrue();
-    assertThat(grant.allowsSubscribe("b", "two")).isTrue();
-    assertThat(grant.allowsSubscribe("a", "two")).isFalse();
-    assertThat(grant.allowsSubscribe("c", "one")).isFalse();
-    assertThat(grant.allowsPublish("b")).isFalse();
-    assertThat(grant.allowsPublish("c")).isTrue();
+    assertThat(grant.caller().permissions()).hasSize(3);
+    assertThat(grant.caller().may(Role.CONSUME, "a", "one")).isTrue();
+    assertThat(grant.caller().may(Role.CONSUME, "b", "two")).isTrue();
+    assertThat(grant.caller().may(Role.CONSUME, "a", "two")).isFalse();
+    assertThat(grant.caller().may(Role.CONSUME, "c", "one")).isFalse();
+    assertThat(grant.caller().may(Role.PUBLISH, "b", "")).isFalse();
+    assertThat(grant.caller().may(Role.PUBLISH, "c", "")).isTrue();
   }
 
   /** A literal port of nsqd's rule: publishing is checked against the channel "". */
@@ -118,11 +118,13 @@ class AuthGrantTest {
                   .toArray(String[]::new));
       for (String topic : names) {
         boolean publishes = naive.stream().anyMatch(entry -> entry.allows(topic, ""));
-        assertThat(grant.allowsPublish(topic)).as("%s %s", naive, topic).isEqualTo(publishes);
+        assertThat(grant.caller().may(Role.PUBLISH, topic, ""))
+            .as("%s %s", naive, topic)
+            .isEqualTo(publishes);
         allowed += publishes ? 1 : 0;
         for (String channel : names) {
           boolean subscribes = naive.stream().anyMatch(entry -> entry.allows(topic, channel));
-          assertThat(grant.allowsSubscribe(topic, channel))
+          assertThat(grant.caller().may(Role.CONSUME, topic, channel))
               .as("%s %s %s", naive, topic, channel)
               .isEqualTo(subscribes);
           allowed += subscribes ? 1 : 0;

@@ -47,7 +47,7 @@ class AuthOverTlsTest {
   @Test
   void theConfiguredCasAreTrusted() throws Exception {
     try (AuthServers servers = asking(trustingOurs, "https://" + server.address() + "/auth")) {
-      assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
+      assertThat(answer(servers.query(query("s"))).caller().permissions()).hasSize(1);
       assertThat(server.requests().get(0).path()).isEqualTo("/auth");
     }
   }

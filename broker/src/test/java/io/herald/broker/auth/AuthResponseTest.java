@@ -35,11 +35,11 @@ class AuthResponseTest {
                {"topic": "^b$", "channels": [".*"], "permissions": ["subscribe", "publish"]}]}
             """);
     assertThat(grant.ttl()).isEqualTo(Duration.ofHours(1));
-    assertThat(grant.identity()).isEqualTo("ann");
+    assertThat(grant.caller().name()).isEqualTo("ann");
     assertThat(grant.identityUrl()).isEqualTo("http://ann");
-    assertThat(grant.permissionCount()).isEqualTo(2);
-    assertThat(grant.allowsPublish("a")).isTrue();
-    assertThat(grant.allowsSubscribe("b", "c")).isTrue();
+    assertThat(grant.caller().permissions()).hasSize(2);
+    assertThat(grant.caller().may(Role.PUBLISH, "a", "")).isTrue();
+    assertThat(grant.caller().may(Role.CONSUME, "b", "c")).isTrue();
   }
 
   @ParameterizedTest
@@ -51,11 +51,11 @@ class AuthResponseTest {
       })
   void aResponseWithoutAuthorizationsAllowsNothing(String json) throws AuthFailure {
     AuthGrant grant = parse(json);
-    assertThat(grant.identity()).isEmpty();
+    assertThat(grant.caller().name()).isEmpty();
     assertThat(grant.identityUrl()).isEmpty();
-    assertThat(grant.permissionCount()).isZero();
-    assertThat(grant.allowsPublish("a")).isFalse();
-    assertThat(grant.allowsSubscribe("a", "c")).isFalse();
+    assertThat(grant.caller().permissions()).isEmpty();
+    assertThat(grant.caller().may(Role.PUBLISH, "a", "")).isFalse();
+    assertThat(grant.caller().may(Role.CONSUME, "a", "c")).isFalse();
   }
 
   @Test
@@ -64,8 +64,8 @@ class AuthResponseTest {
         parse(
             "{\"ttl\":1,\"authorizations\":[{\"topic\":\"\",\"permissions\":[\"publish\"]},"
                 + "{\"topic\":\"\",\"channels\":[\"\"],\"permissions\":null}]}");
-    assertThat(grant.permissionCount()).isEqualTo(2);
-    assertThat(grant.allowsPublish("a")).isFalse();
+    assertThat(grant.caller().permissions()).hasSize(2);
+    assertThat(grant.caller().may(Role.PUBLISH, "a", "")).isFalse();
   }
 
   @Test
@@ -143,8 +143,9 @@ class AuthResponseTest {
   @Test
   void regexLengthIsLimited() throws AuthFailure {
     String longest = "a|b".repeat(RegexSet.OPERATORS_MAX);
-    assertThat(withTopic(longest).allowsPublish("xbax")).isTrue();
-    assertThat(withTopic("x".repeat(RegexSet.LENGTH_MAX)).allowsPublish("x")).isFalse();
+    assertThat(withTopic(longest).caller().may(Role.PUBLISH, "xbax", "")).isTrue();
+    assertThat(withTopic("x".repeat(RegexSet.LENGTH_MAX)).caller().may(Role.PUBLISH, "x", ""))
+        .isFalse();
     for (String tooLarge :
         new String[] {
           longest + "|c",
@@ -171,8 +172,11 @@ class AuthResponseTest {
       }
     }
     assertThat(most).isBetween(2, 9_998);
-    assertThat(withTopic(part.repeat(most)).allowsPublish("a".repeat(64))).isTrue();
-    assertThat(withTopic(part.repeat(most - 1) + "$").allowsPublish("a".repeat(64))).isTrue();
+    assertThat(withTopic(part.repeat(most)).caller().may(Role.PUBLISH, "a".repeat(64), ""))
+        .isTrue();
+    assertThat(
+            withTopic(part.repeat(most - 1) + "$").caller().may(Role.PUBLISH, "a".repeat(64), ""))
+        .isTrue();
   }
 
   private static boolean isAccepted(String regex) {
@@ -192,7 +196,7 @@ class AuthResponseTest {
       different.append(n == 0 ? "" : ",").append("{\"topic\":\"^t").append(n).append("$\"}");
       same.append(n == 0 ? "" : ",").append("{\"topic\":\"^t$\",\"channels\":[\".*\"]}");
     }
-    assertThat(parse(same.append("]}").toString()).permissionCount()).isEqualTo(20_000);
+    assertThat(parse(same.append("]}").toString()).caller().permissions()).hasSize(20_000);
     assertThatThrownBy(() -> parse(different.append("]}").toString()))
         .hasMessageStartingWith("returned an invalid regex: too large");
   }

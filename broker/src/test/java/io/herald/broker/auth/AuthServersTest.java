@@ -90,7 +90,7 @@ class AuthServersTest {
     try (TestAuthServer server = answering(ANYTHING);
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
       AuthGrant grant = answer(servers.query(query(secret)));
-      assertThat(grant.identity()).isEqualTo("ann");
+      assertThat(grant.caller().name()).isEqualTo("ann");
       Request request = server.requests().get(0);
       assertThat(request.method()).isEqualTo("GET");
       assertThat(request.path()).isEqualTo("/auth");
@@ -126,7 +126,7 @@ class AuthServersTest {
   void postSendsAJsonObjectOfArrays(String secret) throws Exception {
     try (TestAuthServer server = answering(ANYTHING);
         AuthServers servers = asking("--auth-http-request-method=post", server.address())) {
-      assertThat(answer(servers.query(query(secret))).permissionCount()).isEqualTo(1);
+      assertThat(answer(servers.query(query(secret))).caller().permissions()).hasSize(1);
       Request request = server.requests().get(0);
       assertThat(request.method()).isEqualTo("POST");
       assertThat(request.path()).isEqualTo("/auth");
@@ -169,7 +169,7 @@ class AuthServersTest {
     try (TestAuthServer server = answering(ANYTHING);
         AuthServers servers =
             asking("--node-id=1", server.address().replace("127.0.0.1", "127.1"))) {
-      assertThat(answer(servers.query(query("s"))).identity()).isEqualTo("ann");
+      assertThat(answer(servers.query(query("s"))).caller().name()).isEqualTo("ann");
     }
   }
 
@@ -235,7 +235,7 @@ class AuthServersTest {
     CountDownLatch ended = new CountDownLatch(1);
     try (TestAuthServer server = answering(ANYTHING + padding);
         AuthServers servers = asking("--auth-http-request-method=get", server.address())) {
-      assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
+      assertThat(answer(servers.query(query("s"))).caller().permissions()).hasSize(1);
       server.responds(saying(200, ANYTHING + padding + " "));
       assertThat(failure(servers.query(query("s")))).isEqualTo("returned more than 1048576 bytes");
       server.responds(endless(0, ended));
@@ -335,7 +335,7 @@ class AuthServersTest {
                 good.address(),
                 invalid.address())) {
       for (int n = 1; n <= 40; n++) {
-        assertThat(answer(servers.query(query("s"))).permissionCount()).isEqualTo(1);
+        assertThat(answer(servers.query(query("s"))).caller().permissions()).hasSize(1);
         assertThat(good.requests()).hasSize(n);
       }
       assertThat(broken.requests().size()).as("random start").isBetween(1, 39);
@@ -350,7 +350,7 @@ class AuthServersTest {
         AuthServers servers =
             asking("--auth-http-request-method=get", one.address(), two.address())) {
       for (int n = 1; n <= 60; n++) {
-        assertThat(answer(servers.query(query("s"))).permissionCount()).isZero();
+        assertThat(answer(servers.query(query("s"))).caller().permissions()).isEmpty();
         assertThat(one.requests().size() + two.requests().size()).isEqualTo(n);
       }
       assertThat(one.requests().size()).as("random start").isBetween(1, 59);
@@ -381,7 +381,7 @@ class AuthServersTest {
       waiting.subList(0, canceled).forEach(each -> each.cancel(false));
       released.countDown();
       for (CompletableFuture<AuthGrant> pending : waiting.subList(canceled, waiting.size())) {
-        assertThat(answer(pending).permissionCount()).isEqualTo(1);
+        assertThat(answer(pending).caller().permissions()).hasSize(1);
       }
       assertThat(server.requests().size()).isEqualTo(queries.size() - canceled);
     }
@@ -435,7 +435,7 @@ class AuthServersTest {
       server.responds(saying(200, ANYTHING));
       CompletableFuture<AuthGrant> next = servers.query(query("s"));
       queries.get(0).cancel(false);
-      assertThat(answer(next).permissionCount()).isEqualTo(1);
+      assertThat(answer(next).caller().permissions()).hasSize(1);
       released.countDown();
     }
   }

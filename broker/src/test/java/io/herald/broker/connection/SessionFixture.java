@@ -13,6 +13,7 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.auth.AuthServers;
+import io.herald.broker.auth.Authenticator;
 import io.herald.broker.limit.PublishTraffic;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
@@ -74,8 +75,8 @@ final class SessionFixture {
             new Connections(memory),
             false,
             Optional.empty(),
-            authServers,
-            command -> new CompletableFuture<>());
+            new Authenticator(Optional.empty(), authServers),
+            (command, caller, remoteIp) -> new CompletableFuture<>());
     session =
         new ConnectionSession(
             context, 1, "10.1.2.3", stats, self.ref(), watched::add, heartbeatIntervals::add);

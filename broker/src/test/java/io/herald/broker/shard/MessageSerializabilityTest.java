@@ -64,6 +64,7 @@ class MessageSerializabilityTest {
           "ConnectionMessage$Administered",
           "ConnectionMessage$Refused",
           "ConnectionMessage$AuthAnswered",
+          "ConnectionMessage$CallersReloaded",
           "ConnectionMessage$Drain",
           "ConnectionMessage$OpenFailed",
           "ConnectionMessage$TopicExpanded",

@@ -300,6 +300,8 @@ public final class ClusterView {
    * @param partitions the number of partitions on the node
    * @param load the load of those partitions, in messages per second
    * @param replicas the node's replicas; empty unless the store is replicated
+   * @param callersChecksum equal on nodes that admit the same callers; 0 if unknown
+   * @param hasUnusableCallers whether the node's callers file has become unreadable or invalid
    */
   public record NodeProfile(
       String name,
@@ -309,16 +311,19 @@ public final class ClusterView {
       String lookupHttp,
       int partitions,
       long load,
-      List<ReplicaSummary> replicas) {
+      List<ReplicaSummary> replicas,
+      long callersChecksum,
+      boolean hasUnusableCallers) {
     /** A placeholder for a node that has not sent its profile yet. */
-    static final NodeProfile UNKNOWN = new NodeProfile("", "", "", "", "", -1, -1, List.of());
+    static final NodeProfile UNKNOWN =
+        new NodeProfile("", "", "", "", "", -1, -1, List.of(), 0, false);
 
     private static final ObjectMapper MAPPER =
         new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
     /** The profile without the values that change while the node runs. */
     public NodeProfile withoutLoad() {
-      return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of());
+      return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of(), 0, false);
     }
 
     String toJson() {

@@ -22,6 +22,7 @@ class KnownMembersTest {
     assertThat(KnownMembers.read(directory))
         .containsEntry(
             Endpoint.parse("a:4550"),
-            new ClusterView.NodeProfile("n", "a:1", "a:2", "a:3", "a:4", -1, -1, List.of()));
+            new ClusterView.NodeProfile(
+                "n", "a:1", "a:2", "a:3", "a:4", -1, -1, List.of(), 0, false));
   }
 }

@@ -50,7 +50,8 @@ public final class HttpError extends RuntimeException {
               "the topic already exists and is not ordered; ordering can only be set when"
                   + " a topic is created"),
           Map.entry("CHANNEL_NOT_FOUND", "the topic has no such channel"),
-          Map.entry("UNAUTHORIZED", "the request needs a valid token: Authorization: Bearer TOKEN"),
+          Map.entry("UNAUTHORIZED", "the request needs a token: Authorization: Bearer TOKEN"),
+          Map.entry("INVALID_TOKEN", "the token is invalid or has been revoked"),
           Map.entry(
               "FORBIDDEN", "this caller lacks the required role or has no access to this topic"),
           Map.entry("TIMEOUT", "the request timed out; try again"),

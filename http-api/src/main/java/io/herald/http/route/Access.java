@@ -1,7 +1,7 @@
 package io.herald.http.route;
 
-import io.herald.http.access.Caller;
-import io.herald.http.access.Role;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.Role;
 
 /**
  * The access that a route requires of its caller. Cross-site browser requests are rejected unless
@@ -48,18 +48,19 @@ public enum Access {
     this.ofNode = ofNode;
   }
 
-  /** Whether a caller may use the route for this topic, which is empty if the query has none. */
-  boolean isGranted(Caller caller, String topic) {
+  /** Whether a caller may use the route; the topic and channel are empty if the query has none. */
+  boolean isGranted(Caller caller, String topic, String channel) {
     if (role != null && !caller.may(role)) {
       return false;
     }
-    if (!caller.isLimited()) {
+    if (!caller.isLimited() || (this == READ_OWN_TOPICS && topic.isEmpty())) {
       return true;
     }
-    if (this == READ_OWN_TOPICS && topic.isEmpty()) {
-      return true;
+    if (!ofTopic) {
+      return !ofNode;
     }
-    return ofTopic ? !topic.isEmpty() && caller.mayUse(topic) : !ofNode;
+    return !topic.isEmpty()
+        && (role == null ? caller.mayUse(topic) : caller.may(role, topic, channel));
   }
 
   /** Whether cross-site browser requests may use the route. */

@@ -35,7 +35,7 @@ record AllowedHosts(
                 Optional.of(settings.broker().tcpAddress()),
                 Optional.of(settings.http().httpAddress()),
                 settings.http().httpsAddress(),
-                Optional.of(settings.lookup().lookupHttpAddress()),
+                settings.lookup().lookupHttpAddress(),
                 settings.console().consoleAddress(),
                 Optional.of(settings.cluster().advertisedAddress()))
             .flatMap(Optional::stream)

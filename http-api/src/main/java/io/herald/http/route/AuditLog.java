@@ -1,7 +1,12 @@
 package io.herald.http.route;
 
+import io.herald.broker.connection.ConnectionContext.Administration;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Secrets;
+import io.herald.http.response.HttpError;
+import io.herald.protocol.command.ClientCommand;
+import io.herald.protocol.command.ClientCommand.CreateTopic;
+import io.herald.protocol.command.ClientCommand.Sub;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Comparator;
@@ -51,7 +56,7 @@ public final class AuditLog {
 
   /**
    * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, without
-   * credentials and up to {@value #TEXT_LENGTH_MAX} characters.
+   * credentials and cut off with three dots after {@value #TEXT_LENGTH_MAX} characters.
    *
    * @param who the caller's name; empty if unknown
    * @param value the value involved in the change, such as a log level
@@ -79,9 +84,27 @@ public final class AuditLog {
           status);
     }
 
+    private static Entry of(String who, ClientCommand command, String from, int status) {
+      String topic;
+      String channel = "";
+      String value;
+      if (command instanceof Sub sub) {
+        topic = sub.topic().value();
+        channel = sub.channel().value();
+        value = sub.start();
+      } else {
+        CreateTopic create = (CreateTopic) command;
+        topic = create.topic().value();
+        value = "partition " + create.partition();
+      }
+      String what = "TCP " + (command instanceof Sub sub ? sub.kind().name() : command.word());
+      return new Entry(
+          NodeClock.instant(), cut(who), what, topic, channel, "", cut(value), from, status);
+    }
+
     private static String cut(String sent) {
       String text = Secrets.maskCredentials(sent);
-      return text.substring(0, Math.min(text.length(), TEXT_LENGTH_MAX));
+      return text.length() > TEXT_LENGTH_MAX ? text.substring(0, TEXT_LENGTH_MAX) + "..." : text;
     }
   }
 
@@ -91,15 +114,37 @@ public final class AuditLog {
   static void refused(String who, Exchange exchange, int status) {
     String ending = exchange.runtime().refusals().suffix(NodeClock.monotonicNanos());
     if (ending != null) {
-      remember(Entry.of(who, exchange, status), REFUSALS, REFUSALS_MAX);
-      LOG.warn(line(who, exchange, status) + ending);
+      Entry entry = Entry.of(who, exchange, status);
+      remember(entry, REFUSALS, REFUSALS_MAX);
+      LOG.warn(line(entry) + ending);
     }
   }
 
   /** Logs an attempted change; {@code who} is empty if callers are not authenticated. */
   static void acted(String who, Exchange exchange, int status) {
-    remember(Entry.of(who, exchange, status), CHANGES, RECENT_MAX);
-    LOG.info(line(who, exchange, status));
+    acted(Entry.of(who, exchange, status));
+  }
+
+  private static void acted(Entry entry) {
+    remember(entry, CHANGES, RECENT_MAX);
+    LOG.info(line(entry));
+  }
+
+  /**
+   * Adds the audit log to the NSQ commands that need the admin role. The result is the status that
+   * the same change gets over HTTP.
+   */
+  public static Administration auditing(Administration commands) {
+    return (command, caller, remoteIp) ->
+        commands
+            .execute(command, caller, remoteIp)
+            .whenComplete(
+                (done, failure) -> {
+                  int status = failure == null ? 200 : HttpError.of(failure).status();
+                  if (status != 403 && !(command instanceof Sub sub && sub.start().isEmpty())) {
+                    acted(Entry.of(caller.name(), command, remoteIp, status));
+                  }
+                });
   }
 
   /** The most recent entries of this process, newest first. */
@@ -121,18 +166,19 @@ public final class AuditLog {
     }
   }
 
-  private static String line(String who, Exchange exchange, int status) {
+  private static String line(Entry entry) {
+    String[] methodAndPath = entry.what.split(" ", 2);
     return "who=%s what=\"%s %s\" topic=%s channel=%s%s%s from=%s result=%d"
         .formatted(
-            safe(who),
-            safe(exchange.method()),
-            safe(exchange.path()),
-            safe(exchange.queryOrEmpty("topic")),
-            safe(exchange.queryOrEmpty("channel")),
-            field(" query", QueryParameters.masked(exchange.otherQuery())),
-            field(" value", exchange.remark()),
-            exchange.peer(),
-            status);
+            safe(entry.who),
+            safe(methodAndPath[0]),
+            safe(methodAndPath.length > 1 ? methodAndPath[1] : ""),
+            safe(entry.topic),
+            safe(entry.channel),
+            field(" query", entry.query),
+            field(" value", entry.value),
+            entry.from,
+            entry.result);
   }
 
   private static String field(String name, String text) {
@@ -142,19 +188,17 @@ public final class AuditLog {
   }
 
   /** Leaves visible ASCII unchanged and escapes the rest, as in {@code \}{@code u0020}. */
-  private static String safe(String sent) {
-    String text = Secrets.maskCredentials(sent);
+  private static String safe(String text) {
     if (text.isEmpty()) {
       return NONE;
     }
     StringBuilder out = new StringBuilder();
     text.chars()
-        .limit(TEXT_LENGTH_MAX)
         .forEach(
             c -> {
               boolean visible = c > ' ' && c < 0x7F && c != '"' && c != '\\';
               out.append(visible ? String.valueOf((char) c) : "\\u%04x".formatted(c));
             });
-    return text.length() > TEXT_LENGTH_MAX ? out.append("...").toString() : out.toString();
+    return out.toString();
   }
 }

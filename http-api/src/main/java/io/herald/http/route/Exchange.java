@@ -12,13 +12,13 @@ import akka.http.javadsl.model.RequestEntity;
 import akka.http.scaladsl.model.EntityStreamSizeException;
 import akka.stream.javadsl.Sink;
 import akka.util.ByteString;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.Endpoint;
 import io.herald.config.Secrets;
-import io.herald.http.access.Caller;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpConnection;
@@ -91,6 +91,7 @@ public final class Exchange {
   private long decodedBytes; // 0 unless the body has been decompressed
   private long fanOutBytes;
   private Caller caller;
+  private Optional<HttpGate.Admission> admission = Optional.empty();
   private String remark = "";
   private boolean isOwn;
   private boolean isRestricted;
@@ -172,6 +173,21 @@ public final class Exchange {
   public void caller(Caller known) {
     caller = known;
     isRestricted = known.isLimited();
+  }
+
+  /** Records how the request was admitted, so that a long request can be checked again. */
+  void admittedBy(HttpGate.Admission admitted) {
+    admission = Optional.of(admitted);
+  }
+
+  /** See {@link HttpGate.Admission#whileAuthorized}. */
+  public <T> CompletionStage<T> whileAuthorized(CompletionStage<T> work, Runnable cancel) {
+    return admission.map(each -> each.whileAuthorized(work, cancel)).orElse(work);
+  }
+
+  /** See {@link HttpGate.Admission#whileAuthorized(HttpResponse)}. */
+  public HttpResponse whileAuthorized(HttpResponse streamed) {
+    return admission.map(each -> each.whileAuthorized(streamed)).orElse(streamed);
   }
 
   /** The authenticated caller; empty if callers are not authenticated. */

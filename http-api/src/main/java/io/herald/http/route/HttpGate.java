@@ -1,88 +1,99 @@
 package io.herald.http.route;
 
-import akka.actor.Cancellable;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
+import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.RemoteAddress;
 import akka.http.javadsl.model.SslSessionInfo;
 import akka.http.javadsl.model.headers.RawHeader;
+import akka.stream.javadsl.Flow;
+import akka.util.ByteString;
+import io.herald.broker.auth.AuthGrant;
+import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.Authenticator.Credentials;
+import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.Role;
 import io.herald.broker.tls.CertificateSubject;
-import io.herald.config.HttpSettings;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
-import io.herald.http.access.Caller;
-import io.herald.http.access.CallerFile;
-import io.herald.http.access.Role;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
+import io.herald.http.server.HttpSite;
 import io.herald.protocol.name.TopicName;
-import java.time.Duration;
+import io.netty.util.NetUtil;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.IntSupplier;
 import javax.net.ssl.SSLSession;
 import javax.security.auth.x500.X500Principal;
-import scala.concurrent.ExecutionContextExecutor;
 
 /**
- * Authenticates and authorizes callers: 401 for an unknown token, 403 for a missing role or a
- * forbidden topic. TLS has already verified client certificates, so only their subject is looked up
- * here.
+ * Authenticates and authorizes callers: 401 for a missing or invalid token, 403 for a missing role
+ * or a forbidden topic. TLS has already verified client certificates, so only their subject is
+ * looked up here.
  */
-public final class HttpGate implements AutoCloseable {
-  private static final String INTERVAL = "herald.http.auth-file-interval";
+public final class HttpGate {
+  /** What the auth servers have granted for a request's bearer token. */
+  public static final AttributeKey<Granted> GRANTED =
+      AttributeKey.create("herald-granted", Granted.class);
+
   private static final String SCHEME = "Bearer ";
 
   /** The protocol name that Java reports for a session without a handshake. */
   private static final String NO_PROTOCOL = "NONE";
 
+  /** A caller from an auth server, which is valid only together with its secret. */
+  public record Granted(String secret, Caller caller) {
+    /** Omits the secret. */
+    @Override
+    public String toString() {
+      return caller.name();
+    }
+  }
+
   private final AllowedHosts names;
-  private final CallerFile file;
+  private final Authenticator authenticator;
   private final IntSupplier httpsPort;
   private final boolean needsTlsToChange;
-  private final Cancellable watch;
 
   private HttpGate(
       AllowedHosts names,
-      CallerFile file,
+      Authenticator authenticator,
       IntSupplier httpsPort,
-      boolean needsTlsToChange,
-      Cancellable watch) {
+      boolean needsTlsToChange) {
     this.names = names;
-    this.file = file;
+    this.authenticator = authenticator;
     this.httpsPort = httpsPort;
     this.needsTlsToChange = needsTlsToChange;
-    this.watch = watch;
   }
 
   /**
-   * Starts a gate for the callers in a file, which it watches for changes. Without a file, it
-   * admits every caller.
+   * Creates a gate. Without a callers file, it admits every caller.
    *
    * @param httpsPort the port to report in the error when a client certificate, and therefore TLS,
    *     is required
    */
-  public static HttpGate start(
+  public static HttpGate of(
       ActorSystem<?> system,
       Settings settings,
-      Optional<CallerFile> callers,
+      Authenticator authenticator,
       IntSupplier httpsPort) {
-    ExecutionContextExecutor blockingExecutor =
-        system.dispatchers().lookup(DispatcherSelector.blocking());
-    AllowedHosts names = AllowedHosts.of(settings, blockingExecutor);
-    Duration interval = system.settings().config().getDuration(INTERVAL);
-    Cancellable watch =
-        callers
-            .map(
-                file ->
-                    system
-                        .scheduler()
-                        .scheduleWithFixedDelay(
-                            interval, interval, file::reloadIfChanged, blockingExecutor))
-            .orElseGet(Cancellable::alreadyCancelled);
-    return new HttpGate(names, callers.orElse(null), httpsPort, false, watch);
+    Executor blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
+    return new HttpGate(AllowedHosts.of(settings, blocking), authenticator, httpsPort, false);
+  }
+
+  /** Creates a gate that admits every caller. */
+  public static HttpGate open(ActorSystem<?> system, Settings settings) {
+    return of(system, settings, Authenticator.none(), () -> 0);
   }
 
   /**
@@ -91,20 +102,15 @@ public final class HttpGate implements AutoCloseable {
    * @param port the port to report in the error for a change without TLS
    */
   public HttpGate needingTlsToChange(IntSupplier port) {
-    return new HttpGate(names, file, port, true, Cancellable.alreadyCancelled());
-  }
-
-  @Override
-  public void close() {
-    watch.cancel();
+    return new HttpGate(names, authenticator, port, true);
   }
 
   public boolean isOpen() {
-    return file == null;
+    return authenticator.auth() == Auth.NONE;
   }
 
   public boolean wantsTokens() {
-    return !isOpen() && file.auth() == HttpSettings.Auth.TOKEN;
+    return authenticator.auth() == Auth.TOKEN;
   }
 
   /**
@@ -114,9 +120,56 @@ public final class HttpGate implements AutoCloseable {
     if (isOpen()) {
       return Optional.of(Caller.ANONYMOUS);
     }
-    return wantsTokens()
-        ? tokenOf(request).flatMap(file.callers()::ofToken)
-        : subjectOf(request).flatMap(file.callers()::ofSubject);
+    Optional<Caller> granted =
+        request
+            .getAttribute(GRANTED)
+            .filter(each -> each.secret.equals(tokenOf(request)))
+            .map(Granted::caller);
+    return authenticator.listed(credentialsOf(request)).or(() -> granted);
+  }
+
+  /**
+   * Wraps a site so that the auth servers are asked about each request whose bearer token is not in
+   * the callers file. Their responses are not cached, because HTTP has no session to hold them.
+   */
+  public HttpSite askingAuthServers(HttpSite site, HttpRuntime runtime) {
+    if (isOpen()) {
+      return site;
+    }
+    return request -> {
+      Optional<CompletableFuture<AuthGrant>> query =
+          !authenticator.hasServers() || tokenOf(request).isEmpty() || callerOf(request).isPresent()
+              ? Optional.empty()
+              : authenticator.query(credentialsOf(request));
+      return query.isEmpty()
+          ? site.handle(request)
+          : query
+              .get()
+              .handle((grant, failure) -> Optional.ofNullable(grant))
+              .thenComposeAsync(grant -> handle(site, request, grant, runtime), runtime.executor());
+    };
+  }
+
+  private static CompletionStage<HttpResponse> handle(
+      HttpSite site, HttpRequest request, Optional<AuthGrant> given, HttpRuntime runtime) {
+    AuthGrant grant = given.filter(any -> !any.caller().permissions().isEmpty()).orElse(null);
+    if (grant == null) {
+      return site.handle(request); // the site rejects and audits it
+    }
+    HeapBudget budget = runtime.memory().budget();
+    if (!budget.tryTake(grant.heapBytes())) {
+      request.discardEntityBytes(runtime.materializer());
+      return CompletableFuture.completedFuture(Responses.problem(HttpError.lowOnMemory()));
+    }
+    return CompletableFuture.completedFuture(
+            request.addAttribute(GRANTED, new Granted(tokenOf(request), grant.caller())))
+        .thenCompose(site::handle)
+        .whenComplete((response, failure) -> budget.add(-grant.heapBytes()));
+  }
+
+  /** The 401 error for an unknown caller, which tells a missing token from an invalid one. */
+  public static HttpError unauthenticated(HttpRequest request) {
+    return new HttpError(401, tokenOf(request).isEmpty() ? "UNAUTHORIZED" : "INVALID_TOKEN");
   }
 
   /**
@@ -173,11 +226,71 @@ public final class HttpGate implements AutoCloseable {
       }
       return Optional.empty();
     }
-    return caller.isPresent()
-        ? refusalOf(caller.get(), exchange, access)
-        : wantsTokens()
-            ? refuse("", exchange, unauthorized(exchange))
-            : refuseUnknownCertificate(exchange);
+    if (caller.isEmpty()) {
+      return wantsTokens()
+          ? refuse("", exchange, challenge(exchange))
+          : refuseUnknownCertificate(exchange);
+    }
+    exchange.admittedBy(new Admission(exchange, access));
+    return refusalOf(caller.get(), exchange, access);
+  }
+
+  /** Checks an admitted request again, for requests that can outlast their caller's rights. */
+  final class Admission {
+    private final Exchange exchange;
+    private final Access access;
+
+    private Admission(Exchange exchange, Access access) {
+      this.exchange = exchange;
+      this.access = access;
+    }
+
+    private Optional<HttpError> revocation() {
+      Optional<Caller> caller = callerOf(exchange.request());
+      if (caller.isEmpty() && wantsTokens()) {
+        return Optional.of(unauthenticated(exchange.request()));
+      }
+      return caller.filter(known -> isGranted(known, exchange, access)).isPresent()
+          ? Optional.empty()
+          : Optional.of(new HttpError(403, "FORBIDDEN"));
+    }
+
+    /**
+     * Returns the result of the work. If the caller loses its access first, fails with 401 or 403
+     * and runs {@code cancel}.
+     */
+    <T> CompletionStage<T> whileAuthorized(CompletionStage<T> work, Runnable cancel) {
+      CompletableFuture<T> result = new CompletableFuture<>();
+      Runnable check =
+          () -> revocation().filter(result::completeExceptionally).ifPresent(error -> cancel.run());
+      authenticator.addReloadListener(check);
+      check.run(); // the file may have been reloaded since the request was admitted
+      var unused =
+          work.whenComplete(
+              (value, failure) -> {
+                authenticator.removeReloadListener(check);
+                if (failure == null) {
+                  result.complete(value);
+                } else {
+                  result.completeExceptionally(failure);
+                }
+              });
+      return result;
+    }
+
+    /** Returns a streamed response that breaks off when the caller loses its access. */
+    HttpResponse whileAuthorized(HttpResponse streamed) {
+      return streamed.transformEntityDataBytes(
+          Flow.of(ByteString.class)
+              .map(
+                  chunk -> {
+                    Optional<HttpError> revoked = revocation();
+                    if (revoked.isPresent()) {
+                      throw revoked.get();
+                    }
+                    return chunk;
+                  }));
+    }
   }
 
   /** Rejects a change that requires TLS but arrived without it, on any port. */
@@ -187,10 +300,12 @@ public final class HttpGate implements AutoCloseable {
         : Optional.empty();
   }
 
-  private static HttpResponse unauthorized(Exchange exchange) {
+  /** The 401 response, with the header of RFC 6750, section 3. */
+  private static HttpResponse challenge(Exchange exchange) {
+    String error = tokenOf(exchange.request()).isEmpty() ? "" : ", error=\"invalid_token\"";
     return exchange
-        .refusal(new HttpError(401, "UNAUTHORIZED"))
-        .addHeader(RawHeader.create("WWW-Authenticate", "Bearer realm=\"herald\""));
+        .refusal(unauthenticated(exchange.request()))
+        .addHeader(RawHeader.create("WWW-Authenticate", "Bearer realm=\"herald\"" + error));
   }
 
   /** Rejects a request without a certificate, or with one that is not in the callers file. */
@@ -204,20 +319,30 @@ public final class HttpGate implements AutoCloseable {
   /** Checks the roles and topics of an authenticated caller. */
   static Optional<HttpResponse> refusalOf(Caller caller, Exchange exchange, Access access) {
     exchange.caller(caller);
-    List<String> topics = caller.isLimited() ? topics(exchange) : List.of("");
-    return topics.stream().allMatch(topic -> access.isGranted(caller, topic))
+    return isGranted(caller, exchange, access)
         ? Optional.empty()
         : refuse(caller.name(), exchange, exchange.refusal(new HttpError(403, "FORBIDDEN")));
   }
 
+  private static boolean isGranted(Caller caller, Exchange exchange, Access access) {
+    if (!caller.isLimited()) {
+      return access.isGranted(caller, "", "");
+    }
+    List<String> topics = values(exchange, "topic");
+    List<String> channels = values(exchange, "channel");
+    // Routes use the first pair. Checking all pairs would take quadratic time.
+    return topics.stream().allMatch(topic -> access.isGranted(caller, topic, channels.get(0)))
+        && channels.stream().allMatch(channel -> access.isGranted(caller, topics.get(0), channel));
+  }
+
   /**
-   * Every value of the parameter, so that it does not matter which one a route or another server
-   * uses; a single empty name if there is none.
+   * Every value of a parameter, so that it does not matter which one a route or another server
+   * uses; a single empty value if there is none.
    */
-  private static List<String> topics(Exchange exchange) {
+  private static List<String> values(Exchange exchange, String parameter) {
     try {
-      List<String> topics = exchange.query().all("topic");
-      return topics.isEmpty() ? List.of("") : topics;
+      List<String> values = exchange.query().all(parameter);
+      return values.isEmpty() ? List.of("") : values;
     } catch (HttpError malformed) {
       return List.of("");
     }
@@ -236,12 +361,25 @@ public final class HttpGate implements AutoCloseable {
     return Optional.of(answer);
   }
 
-  private static Optional<String> tokenOf(HttpRequest request) {
+  private static Credentials credentialsOf(HttpRequest request) {
+    String remoteIp =
+        request
+            .getAttribute(AttributeKeys.remoteAddress)
+            .flatMap(RemoteAddress::getAddress)
+            .map(NetUtil::toAddressString)
+            .orElse("");
+    byte[] secret = tokenOf(request).getBytes(StandardCharsets.UTF_8);
+    return new Credentials(remoteIp, isEncrypted(request), secret, subjectOf(request));
+  }
+
+  /** The bearer token; empty if there is none. */
+  private static String tokenOf(HttpRequest request) {
     return request
         .getHeader("authorization")
         .map(header -> header.value().strip())
         .filter(value -> value.regionMatches(true, 0, SCHEME, 0, SCHEME.length()))
-        .map(value -> value.substring(SCHEME.length()).strip());
+        .map(value -> value.substring(SCHEME.length()).strip())
+        .orElse("");
   }
 
   /**

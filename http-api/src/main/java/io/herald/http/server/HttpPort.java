@@ -1,14 +1,14 @@
 package io.herald.http.server;
 
 import io.herald.cluster.node.Rejections.Port;
-import io.herald.config.HttpSettings.Auth;
+import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings.ClientAuthPolicy;
 import io.herald.config.TlsSettings.Required;
 
 /**
  * The HTTP ports of a node. A single rule, {@link #requirements}, derives each port's client
- * requirements from {@code --tls-…}, {@code --http-auth} and {@code --auth-http-address}. The test
+ * requirements from {@code --tls-…}, {@code --auth} and {@code --auth-http-address}. The test
  * resource {@code port-matrix.csv} shows the result for every combination.
  *
  * <p>The nsqd API is as open as it is in nsqd. Consumers look up topics without TLS, as with
@@ -28,7 +28,7 @@ public enum HttpPort {
   private static final String NO_CERTIFICATE = "--tls-cert is not set";
   private static final String NO_CONSOLE_AUTH =
       "NSQ clients must AUTH (--auth-http-address), but the console would allow"
-          + " unauthenticated access; add --http-auth=token";
+          + " unauthenticated access; add --auth=token";
 
   private final String flag;
   private final Port label;
@@ -77,7 +77,7 @@ public enum HttpPort {
 
   /** The port's requirements under these settings. */
   public Requirements requirements(Settings settings) {
-    Auth callers = settings.http().httpAuth();
+    Auth callers = settings.auth().auth();
     Scheme scheme = scheme(settings, callers);
     if (scheme == Scheme.CLOSED) {
       return closed(NO_CERTIFICATE);
@@ -87,7 +87,7 @@ public enum HttpPort {
         isTls ? settings.tls().tlsClientAuthPolicy() : ClientAuthPolicy.NONE;
     boolean allowsAnonymous =
         callers == Auth.NONE && certificate != ClientAuthPolicy.REQUIRE_VERIFY;
-    return this == CONSOLE && allowsAnonymous && settings.auth().isEnabled()
+    return this == CONSOLE && allowsAnonymous && settings.auth().hasServers()
         ? closed(NO_CONSOLE_AUTH)
         : new Requirements(scheme, certificate, callers, "");
   }

@@ -4,7 +4,6 @@ import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -24,9 +23,9 @@ final class PickyConsumer implements AutoCloseable {
   private final Map<String, String> finished = new TreeMap<>();
   private final Map<String, Integer> requeues = new TreeMap<>();
 
-  PickyConsumer(InetSocketAddress node, String topic, String channel, Predicate<String> liked)
+  PickyConsumer(NsqConnection connection, String topic, String channel, Predicate<String> liked)
       throws IOException {
-    this.connection = NsqConnection.open(node);
+    this.connection = connection;
     this.liked = liked;
     connection.sub(topic, channel);
     connection.rdy(READY);

@@ -7,8 +7,8 @@ import com.datastax.oss.driver.api.core.CqlSession;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.protocol.internal.util.Bytes;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.CallerFile;
+import io.herald.broker.auth.BearerToken;
+import io.herald.broker.auth.CallerLine;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.CassandraProcess;
 import io.herald.multijvm.harness.FailedStart;
@@ -106,8 +106,9 @@ class SharedStoreClusterTest {
     Files.write(
         files.resolve("callers"),
         List.of(
-            CallerFile.line("admin", BearerToken.hashText(admin), "admin", List.of()),
-            CallerFile.line("clerk", BearerToken.hashText(clerk), "read", List.of("orders"))));
+            CallerLine.of("admin", BearerToken.hashText(admin), "admin", List.of()).toString(),
+            CallerLine.of("clerk", BearerToken.hashText(clerk), "read", List.of("orders"))
+                .toString()));
     nodes.add(
         BrokerProcess.start(
             member(withPassword().withHerald("--cluster-seed", "127.0.0.1:1"), "first")
@@ -164,8 +165,8 @@ class SharedStoreClusterTest {
         .withHerald("--cluster-tls-path", directory.toString())
         .withHerald("--cluster-failure-after", "8s") // starting nodes starve the others
         .withHerald("--rebalance-interval", "1h") // moving a partition may cause redeliveries
-        .withHerald("--http-auth", "token")
-        .withHerald("--http-auth-file", files.resolve("callers").toString());
+        .withHerald("--auth", "token")
+        .withHerald("--auth-file", files.resolve("callers").toString());
   }
 
   private void expectUndisturbed() throws Exception {
@@ -299,14 +300,13 @@ class SharedStoreClusterTest {
     http(survivor()).change("/channel/config?topic=failing&channel=c&max-attempts=" + ATTEMPTS);
     Set<String> good = new HashSet<>();
     Set<String> bad = new HashSet<>();
-    try (NsqConnection publisher = NsqConnection.open(survivor().tcp())) {
+    try (NsqConnection publisher = connect()) {
       for (int n = 0; n < MESSAGES; n++) {
         (n % 5 == 0 ? good : bad).add("order " + n);
         publisher.pub("failing key=" + KEYS.get(n % 2), "order " + n);
       }
     }
-    try (PickyConsumer consumer =
-        new PickyConsumer(survivor().tcp(), "failing", "c", good::contains)) {
+    try (PickyConsumer consumer = new PickyConsumer(connect(), "failing", "c", good::contains)) {
       Await.until(
           "messages are being dead-lettered",
           () -> {
@@ -328,6 +328,12 @@ class SharedStoreClusterTest {
     }
   }
 
+  private NsqConnection connect() throws IOException {
+    NsqConnection connection = NsqConnection.open(survivor().tcp());
+    connection.auth(admin);
+    return connection;
+  }
+
   private BrokerProcess survivor() {
     return nodes.get(1);
   }
@@ -337,7 +343,7 @@ class SharedStoreClusterTest {
     createOnBothNodes("traced", "c");
     http(survivor()).change("/message/trace/enable?topic=traced&channel=c");
     Map<String, JsonNode> traces = new HashMap<>();
-    try (NsqConnection client = NsqConnection.open(survivor().tcp()).readTimeout(LIMIT)) {
+    try (NsqConnection client = connect().readTimeout(LIMIT)) {
       String address = "127.0.0.1:" + client.localAddress().getPort();
       client.identify("{\"client_id\":\"me\"}");
       client.sub("traced", "c");
@@ -401,8 +407,7 @@ class SharedStoreClusterTest {
 
   /** Finishes all of a channel's messages and returns their bodies. */
   private Collection<String> drain(String channel) throws Exception {
-    try (PickyConsumer consumer =
-        new PickyConsumer(survivor().tcp(), "failing", channel, body -> true)) {
+    try (PickyConsumer consumer = new PickyConsumer(connect(), "failing", channel, body -> true)) {
       drain(consumer, channel);
       return consumer.finished().values();
     }

@@ -27,6 +27,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -112,6 +113,41 @@ class ExamplesTest {
         LIMIT,
         () -> http.channelStats(topic, channel),
         stats -> stats.path("depth").asInt() + stats.path("in_flight_count").asInt() == 0);
+  }
+
+  /** Only nsqjs can be installed everywhere; see {@link #theTutorialWorks} for Go. */
+  @Tag("long")
+  @Test
+  void theSecurityGuideWorksWithNsqjs() throws Exception {
+    assumeTrue(Programs.find("npm").isPresent(), "npm is not installed");
+    for (Path file : files("node")) {
+      Files.copy(file, directory.resolve(file.getFileName()));
+    }
+    succeed("npm ci");
+    String page = Files.readString(ROOT.resolve("docs/guide/security.md"));
+    launcher();
+    for (String line : page.lines().toList()) {
+      if (line.matches("\\$ (openssl|printf|./herald token payments) .*")) {
+        succeed("env " + line.substring(2));
+      }
+    }
+    LaunchOptions options =
+        LaunchOptions.defaults().with("--tls-required=true").with("--auth=token");
+    for (String flag : List.of("auth-file=callers", "tls-cert=cert.pem", "tls-key=key.pem")) {
+      options = options.with("--" + flag.replace("=", "=" + directory + "/"));
+    }
+    try (BrokerProcess node = BrokerProcess.start(options)) {
+      String code = page.replaceFirst("(?s).*```js\n(.*?)```.*", "$1");
+      Files.writeString(
+          directory.resolve("secure.js"),
+          code.replaceAll(", 'localhost:4[23]50'", "").replace("4150", "" + node.tcp().getPort()));
+      ChildProcess client = start("node secure.js");
+      try {
+        client.awaitLine(Pattern.compile("from Node.js"), LIMIT);
+      } finally {
+        client.kill9();
+      }
+    }
   }
 
   @ParameterizedTest

@@ -12,8 +12,7 @@ import com.microsoft.playwright.Route.FulfillOptions;
 import com.microsoft.playwright.options.AriaRole;
 import com.microsoft.playwright.options.ColorScheme;
 import com.sun.net.httpserver.HttpServer;
-import io.herald.http.access.BearerToken;
-import io.herald.http.access.CallerFile;
+import io.herald.broker.auth.BearerToken;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.Browser;
 import io.herald.multijvm.harness.HeraldOnly;
@@ -36,6 +35,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -763,17 +763,16 @@ class ConsoleTest {
   void aReaderLogsInAndSeesNoWriteActions(@TempDir Path directory) throws Exception {
     String token = BearerToken.random();
     String limited = BearerToken.random();
+    String publisher = BearerToken.random();
     Path callers = directory.resolve("callers");
     Files.writeString(
         callers,
-        CallerFile.line("guest", BearerToken.hashText(token), "read", List.of())
-            + "\n"
-            + CallerFile.line("team", BearerToken.hashText(limited), "read", List.of("team.*"))
-            + "\n");
+        "guest %s read\nteam %s read team.*\napp %s publish\n"
+            .formatted(Stream.of(token, limited, publisher).map(BearerToken::hashText).toArray()));
     LaunchOptions options =
         LaunchOptions.defaults()
-            .withHerald("--http-auth", "token")
-            .withHerald("--http-auth-file", callers.toString());
+            .withHerald("--auth", "token")
+            .withHerald("--auth-file", callers.toString());
     try (BrokerProcess node = BrokerProcess.start(options)) {
       Page page = browser.open(node.console(), "");
       page.getByPlaceholder("Token").fill("wrong");
@@ -789,6 +788,7 @@ class ConsoleTest {
               "port %d, and consumers look up topics on port %d"
                   .formatted(node.tcp().getPort(), node.lookupHttp().getPort()));
       try (NsqConnection client = NsqConnection.open(node.tcp())) {
+        client.auth(publisher);
         client.pub("secrets", "x");
       }
       page.getByText("All 1 topic").click();

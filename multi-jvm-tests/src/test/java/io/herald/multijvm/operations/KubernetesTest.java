@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.http.access.BearerToken;
+import io.herald.broker.auth.BearerToken;
 import io.herald.multijvm.faults.harness.Namespaces;
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.HeraldOnly;

@@ -100,7 +100,7 @@ class AuthTest {
     Expect.closed(connection);
   }
 
-  /** Any client that can reach the HTTP port can fetch them, unless {@code --http-auth} is on. */
+  /** Any client that can reach the HTTP port can fetch them, unless {@code --auth} is on. */
   @Test
   @HeraldOnly("has no passwords among its flags")
   void diagnosticsContainNoPassword() throws Exception {

@@ -17,6 +17,7 @@ import akka.serialization.Serializer;
 import akka.serialization.Serializers;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.broker.auth.Authenticator;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.youzan.YouzanCommands;
@@ -264,12 +265,13 @@ public final class SimulatedNode {
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 HeraldVersion.NSQ_VERSION,
                 Optional.empty(),
-                new YouzanCommands(broker, settings)::execute));
+                Authenticator.none(),
+                new YouzanCommands(broker)));
     http = HttpRuntime.of(system);
     routes =
         new NsqdRoutes(
             http,
-            HttpGate.start(system, settings, Optional.empty(), () -> 0),
+            HttpGate.open(system, settings),
             broker,
             LookupRegistry.start(system, RegistryRules.DEFAULT),
             new Nsqlookupds(system, List.of(), Nsqlookupds.Timing.of(Duration.ofSeconds(5))),

@@ -1,4 +1,4 @@
-package io.herald.http.access;
+package io.herald.broker.auth;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

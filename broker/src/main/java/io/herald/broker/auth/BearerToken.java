@@ -1,4 +1,4 @@
-package io.herald.http.access;
+package io.herald.broker.auth;
 
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -26,6 +26,11 @@ public final class BearerToken {
     byte[] bits = new byte[RANDOM_BYTES];
     new SecureRandom().nextBytes(bits);
     return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
+  }
+
+  /** Whether a secret looks like a token from {@link #random}. */
+  static boolean hasPrefix(String secret) {
+    return secret.startsWith(PREFIX);
   }
 
   /** The hash of a token as it appears in the file: {@code sha256:} and 64 hex digits. */

@@ -1,14 +1,17 @@
-package io.herald.http.access;
+package io.herald.broker.auth;
 
 import java.util.Locale;
 
-/** What a caller may do over HTTP. */
+/** A kind of operation that a caller may perform. It has the same meaning on every port. */
 public enum Role {
   PUBLISH,
+
   /** Receiving messages from channels and finishing them. */
   CONSUME,
+
   /** Reading statistics, settings, messages and lookups. */
   READ,
+
   /** Everything, including changes to topics, channels and the node. */
   ADMIN;
 

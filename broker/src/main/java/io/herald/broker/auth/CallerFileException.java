@@ -1,4 +1,4 @@
-package io.herald.http.access;
+package io.herald.broker.auth;
 
 /** The callers file cannot be used. The message says where and why, without quoting the file. */
 public final class CallerFileException extends Exception {

@@ -1,9 +1,9 @@
-package io.herald.http.access;
+package io.herald.broker.auth;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.config.HttpSettings;
+import io.herald.config.AuthSettings;
 import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,15 +54,17 @@ class CallerFileTest {
     Files.writeString(path, "a sha256:half");
     look(file, 5);
     assertThat(file.callers().ofToken("first")).isPresent();
+    assertThat(file.isUnusable()).isTrue();
     assertThat(log.lines())
         .containsExactly(
-            "cannot use the changed callers file, keeping the previous callers: --http-auth-file "
+            "cannot use the changed callers file, keeping the previous callers: --auth-file "
                 + path
                 + " line 1: needs a name, a credential and roles");
 
     write("a", "second");
     look(file, 2);
     assertThat(file.callers().ofToken("second")).isPresent();
+    assertThat(file.isUnusable()).isFalse();
   }
 
   @Test
@@ -86,7 +88,7 @@ class CallerFileTest {
     Files.writeString(path, content);
     look(file, 3);
     assertThat(file.callers().ofToken("first")).isEmpty();
-    CallerFile afterRestart = CallerFile.read(path, HttpSettings.Auth.TOKEN);
+    CallerFile afterRestart = CallerFile.read(path, AuthSettings.Auth.TOKEN);
     assertThat(afterRestart.callers().ofToken("first")).isEmpty();
     assertThat(log.lines())
         .filteredOn(line -> line.endsWith(path + " has no line with sha256:"))
@@ -105,26 +107,28 @@ class CallerFileTest {
 
   @Test
   void anInvalidFileAtStartupIsAnError() throws Exception {
-    assertThatThrownBy(() -> CallerFile.read(path, HttpSettings.Auth.TOKEN))
+    assertThatThrownBy(() -> CallerFile.read(path, AuthSettings.Auth.TOKEN))
         .isInstanceOf(CallerFileException.class)
-        .hasMessage("--http-auth-file " + path + " cannot be read (NoSuchFileException)");
+        .hasMessage("--auth-file " + path + " cannot be read (NoSuchFileException)");
   }
 
   @Test
   void aGeneratedLineRoundTrips() throws Exception {
     String line =
-        CallerFile.line("a", BearerToken.hashText("t"), "publish", List.of("orders.*", "b c"));
+        CallerLine.of("a", BearerToken.hashText("t"), "publish", List.of("orders.*,x{1,2}", "[^,]"))
+            .toString();
     Files.writeString(path, line);
 
     Caller caller =
-        CallerFile.read(path, HttpSettings.Auth.TOKEN).callers().ofToken("t").orElseThrow();
+        CallerFile.read(path, AuthSettings.Auth.TOKEN).callers().ofToken("t").orElseThrow();
     assertThat(caller.mayUse("orders-1")).isTrue();
-    assertThat(caller.topics()).hasSize(2);
+    assertThat(List.of("xx", "y")).allMatch(caller::mayUse);
+    assertThat(caller.mayUse("xxx")).isFalse();
   }
 
   private CallerFile write(String name, String token) throws IOException, CallerFileException {
     Files.writeString(path, name + " " + BearerToken.hashText(token) + " read\n");
-    return CallerFile.read(path, HttpSettings.Auth.TOKEN);
+    return CallerFile.read(path, AuthSettings.Auth.TOKEN);
   }
 
   private static void look(CallerFile file, int times) {

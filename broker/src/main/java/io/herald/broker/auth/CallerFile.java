@@ -1,15 +1,11 @@
-package io.herald.http.access;
+package io.herald.broker.auth;
 
-import io.herald.config.HttpSettings;
+import io.herald.config.AuthSettings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.List;
-import java.util.Optional;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,15 +20,16 @@ public final class CallerFile {
   private static final long BYTES_MAX = 4L << 20;
 
   private final Path path;
-  private final HttpSettings.Auth auth;
+  private final AuthSettings.Auth auth;
 
   /** The content last checked; null if the file could not be read. */
   private byte[] tried;
 
   private byte[] seen;
   private volatile CallerList callers;
+  private volatile boolean isUnusable;
 
-  private CallerFile(Path path, HttpSettings.Auth auth) throws CallerFileException {
+  private CallerFile(Path path, AuthSettings.Auth auth) throws CallerFileException {
     this.path = path;
     this.auth = auth;
     this.tried = content();
@@ -40,70 +37,54 @@ public final class CallerFile {
     this.callers = parse(tried);
   }
 
-  /**
-   * Reads the file named in the settings; empty if callers are not authenticated.
-   *
-   * @throws CallerFileException if the file is invalid
-   */
-  public static Optional<CallerFile> read(HttpSettings settings) throws CallerFileException {
-    return settings.httpAuth() == HttpSettings.Auth.NONE
-        ? Optional.empty()
-        : Optional.of(read(Path.of(settings.httpAuthFile()), settings.httpAuth()));
-  }
-
   /** Reads a file for one kind of credential. */
-  public static CallerFile read(Path path, HttpSettings.Auth auth) throws CallerFileException {
+  public static CallerFile read(Path path, AuthSettings.Auth auth) throws CallerFileException {
     return new CallerFile(path, auth);
   }
 
   /** The kind of credential that callers need. */
-  public HttpSettings.Auth auth() {
+  public AuthSettings.Auth auth() {
     return auth;
-  }
-
-  /**
-   * Creates a valid line for the file.
-   *
-   * @param credential {@code sha256:...}, {@code cn:...} or {@code dn:...}
-   * @param roles a comma-separated list of roles
-   * @param topics regular expressions that match whole topic names; empty for all topics
-   * @throws IllegalArgumentException naming the problem
-   */
-  public static String line(String name, String credential, String roles, List<String> topics) {
-    String line =
-        Stream.concat(Stream.of(name, credential, roles), topics.stream())
-            .map(CallerFile::quotedIfNeeded)
-            .collect(Collectors.joining(" "));
-    CallerList.CallerLine.parse(line);
-    return line;
   }
 
   public CallerList callers() {
     return callers;
   }
 
-  /** Reloads the file if it has changed. Blocks while reading; not thread-safe. */
-  public void reloadIfChanged() {
+  /** A checksum of the callers in effect, for comparing nodes. */
+  public long checksum() {
+    return callers.checksum();
+  }
+
+  /** Whether the file has become unreadable or invalid, so that older callers are in effect. */
+  public boolean isUnusable() {
+    return isUnusable;
+  }
+
+  /**
+   * Reloads the file if it has changed. Blocks while reading; not thread-safe.
+   *
+   * @return whether new callers are in effect
+   */
+  boolean reloadIfChanged() {
     byte[] now = contentOrNull();
     boolean settled = Arrays.equals(now, seen);
     seen = now;
     if (!settled || Arrays.equals(now, tried)) {
-      return;
+      return false;
     }
     tried = now;
     try {
       callers = parse(now == null ? content() : now);
+      isUnusable = false;
       LOG.info("reloaded the changed callers file {}", path);
     } catch (CallerFileException | RuntimeException unusable) {
+      isUnusable = true;
       LOG.warn(
           "cannot use the changed callers file, keeping the previous callers: {}",
           unusable.getMessage());
     }
-  }
-
-  private static String quotedIfNeeded(String field) {
-    boolean bare = !field.isEmpty() && field.chars().noneMatch(Character::isWhitespace);
-    return bare ? field : "\"" + field + "\"";
+    return !isUnusable;
   }
 
   private byte[] contentOrNull() {
@@ -132,10 +113,10 @@ public final class CallerFile {
     } catch (CallerFileException wrong) {
       throw unusable(wrong.getMessage());
     }
-    boolean wantsTokens = auth == HttpSettings.Auth.TOKEN;
+    boolean wantsTokens = auth == AuthSettings.Auth.TOKEN;
     if (!(wantsTokens ? list.hasTokens() : list.hasSubjects())) {
       LOG.warn(
-          "rejecting all callers, because the callers file {} has no line with {}",
+          "no caller is listed, because the callers file {} has no line with {}",
           path,
           wantsTokens ? "sha256:" : "cn: or dn:");
     }
@@ -143,6 +124,6 @@ public final class CallerFile {
   }
 
   private CallerFileException unusable(String why) {
-    return new CallerFileException("--http-auth-file " + path + " " + why);
+    return new CallerFileException("--auth-file " + path + " " + why);
   }
 }

@@ -1,0 +1,161 @@
+package io.herald.broker.auth;
+
+import akka.actor.Cancellable;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
+import io.herald.broker.auth.AuthServers.AuthQuery;
+import io.herald.broker.tls.CertificateSubject;
+import io.herald.broker.tls.ClientTls;
+import io.herald.broker.tls.TlsFileException;
+import io.herald.config.AuthSettings.Auth;
+import io.herald.config.Settings;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.security.auth.x500.X500Principal;
+
+/**
+ * Identifies the clients of all ports. The callers file is checked first. A client that it does not
+ * list is passed to the auth servers, if there are any, unless it has presented a Herald token.
+ * Thread-safe.
+ */
+public final class Authenticator implements AutoCloseable {
+  private static final String RELOAD_INTERVAL = "herald.auth-file-interval";
+
+  /**
+   * What a client has presented.
+   *
+   * @param secret the body of AUTH or the bearer token; empty if it has sent none
+   * @param subject the subject of its certificate; empty if it has presented none
+   */
+  public record Credentials(
+      String remoteIp, boolean isEncrypted, byte[] secret, Optional<X500Principal> subject) {
+    private String token() {
+      return new String(secret, StandardCharsets.UTF_8).strip();
+    }
+  }
+
+  private final Optional<CallerFile> file;
+  private final Optional<AuthServers> servers;
+  private final Set<Runnable> reloadListeners = ConcurrentHashMap.newKeySet();
+  private volatile Cancellable reloading = Cancellable.alreadyCancelled();
+
+  public Authenticator(Optional<CallerFile> file, Optional<AuthServers> servers) {
+    this.file = file;
+    this.servers = servers;
+  }
+
+  /** An authenticator without sources, for ports that admit every client. */
+  public static Authenticator none() {
+    return new Authenticator(Optional.empty(), Optional.empty());
+  }
+
+  /**
+   * Creates the authenticator for a node's settings.
+   *
+   * @throws CallerFileException if the callers file is unreadable or invalid
+   */
+  public static Authenticator of(Settings settings) throws CallerFileException, TlsFileException {
+    Auth auth = settings.auth().auth();
+    return new Authenticator(
+        auth == Auth.NONE
+            ? Optional.empty()
+            : Optional.of(CallerFile.read(Path.of(settings.auth().authFile()), auth)),
+        settings.auth().hasServers()
+            ? Optional.of(new AuthServers(settings.auth(), ClientTls.of(settings.tls())))
+            : Optional.empty());
+  }
+
+  /** Starts to reload the callers file when it changes. */
+  public void startReloading(ActorSystem<?> system) {
+    if (file.isPresent()) {
+      Duration interval = system.settings().config().getDuration(RELOAD_INTERVAL);
+      var blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
+      reloading =
+          system.scheduler().scheduleWithFixedDelay(interval, interval, this::reload, blocking);
+    }
+  }
+
+  private void reload() {
+    if (file.orElseThrow().reloadIfChanged()) {
+      reloadListeners.forEach(Runnable::run);
+    }
+  }
+
+  /** Runs a listener after each reload, so that it can end what is no longer allowed. */
+  public void addReloadListener(Runnable listener) {
+    reloadListeners.add(listener);
+  }
+
+  public void removeReloadListener(Runnable listener) {
+    reloadListeners.remove(listener);
+  }
+
+  /** A checksum of {@code --auth} and the callers in effect, for comparing nodes; never 0. */
+  public long checksum() {
+    return (file.map(CallerFile::checksum).orElse(0L) + auth().ordinal()) << 1 | 1;
+  }
+
+  /** See {@link CallerFile#isUnusable}. */
+  public boolean hasUnusableFile() {
+    return file.filter(CallerFile::isUnusable).isPresent();
+  }
+
+  /** The value of {@code --auth}. */
+  public Auth auth() {
+    return file.map(CallerFile::auth).orElse(Auth.NONE);
+  }
+
+  public boolean hasServers() {
+    return servers.isPresent();
+  }
+
+  /** Whether NSQ clients must authenticate. As with nsqd, auth servers alone leave HTTP open. */
+  public boolean protectsTcp() {
+    return file.isPresent() || servers.isPresent();
+  }
+
+  /** Whether NSQ clients must send AUTH; not if a certificate is their only credential. */
+  public boolean needsSecret() {
+    return auth() == Auth.TOKEN || servers.isPresent();
+  }
+
+  /** The caller that the file currently lists for these credentials. */
+  public Optional<Caller> listed(Credentials credentials) {
+    return switch (auth()) {
+      case NONE -> Optional.empty();
+      case TOKEN ->
+          credentials.token().isEmpty()
+              ? Optional.empty()
+              : file.orElseThrow().callers().ofToken(credentials.token());
+      case CERTIFICATE -> credentials.subject.flatMap(file.orElseThrow().callers()::ofSubject);
+    };
+  }
+
+  /**
+   * Asks the auth servers about a client that is not {@link #listed}; see {@link
+   * AuthServers#query}. Empty if there are none, or if the secret is a Herald token, which must
+   * stay revoked and must not reach another system.
+   */
+  public Optional<CompletableFuture<AuthGrant>> query(Credentials credentials) {
+    if (auth() == Auth.TOKEN && BearerToken.hasPrefix(credentials.token())) {
+      return Optional.empty();
+    }
+    String commonName = credentials.subject.flatMap(CertificateSubject::commonName).orElse("");
+    var query =
+        new AuthQuery(
+            credentials.remoteIp, credentials.isEncrypted, commonName, credentials.secret);
+    return servers.map(all -> all.query(query));
+  }
+
+  /** Stops reloading, and fails all pending and future queries. */
+  @Override
+  public void close() {
+    reloading.cancel();
+    servers.ifPresent(AuthServers::close);
+  }
+}

@@ -1,0 +1,63 @@
+package io.herald.broker.auth;
+
+import io.herald.protocol.deadletter.DeadLetterTopic;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/**
+ * An authenticated client and its permissions. Every port asks this class whether an operation is
+ * allowed, whether the permissions come from the callers file or from an auth server.
+ *
+ * @param name the name in the audit log and in statistics; may be empty
+ * @param permissions the caller may do anything that any of them allows
+ * @param isLimited whether it is limited to some topics, and so has no access to the node itself
+ */
+public record Caller(String name, List<Permission> permissions, boolean isLimited) {
+  /** The caller used when authentication is disabled. */
+  public static final Caller ANONYMOUS =
+      new Caller("", List.of(new Permission(Set.of(Role.ADMIN), any -> true, any -> true)), false);
+
+  /**
+   * Roles for some topics.
+   *
+   * @param channels the channels to which {@link Role#CONSUME} applies
+   */
+  public record Permission(Set<Role> roles, Predicate<String> topics, Predicate<String> channels) {
+    private boolean has(Role role) {
+      return roles.contains(role) || roles.contains(Role.ADMIN);
+    }
+  }
+
+  public Caller {
+    permissions = List.copyOf(permissions);
+  }
+
+  /** Whether the caller has a role for any topic. */
+  public boolean may(Role role) {
+    return permissions.stream().anyMatch(each -> each.has(role));
+  }
+
+  /** Whether the caller has a role for this topic; only consuming depends on the channel. */
+  public boolean may(Role role, String topic, String channel) {
+    return permissions.stream()
+        .anyMatch(
+            each ->
+                each.has(role)
+                    && each.topics.test(topic)
+                    && (role != Role.CONSUME || each.channels.test(channel)));
+  }
+
+  /** Whether the caller has any role for this topic. */
+  public boolean mayUse(String topic) {
+    return !isLimited
+        || permissions.stream().anyMatch(each -> !each.roles.isEmpty() && each.topics.test(topic));
+  }
+
+  /** Whether the caller may send messages to a channel's default dead-letter topic. */
+  public boolean mayDeadLetter(TopicName topic, ChannelName channel) {
+    return may(Role.PUBLISH, DeadLetterTopic.of(topic, channel, "").value(), "");
+  }
+}

@@ -1,0 +1,111 @@
+package io.herald.broker.auth;
+
+import io.herald.broker.tls.CertificateSubject;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import javax.security.auth.x500.X500Principal;
+
+/** The callers listed in a file, indexed by credential. Immutable. */
+public final class CallerList {
+  private record TokenHolder(byte[] hash, Caller caller) {}
+
+  private final Map<Long, TokenHolder> byHash = new HashMap<>();
+  private final Map<String, Caller> byCommonName = new HashMap<>();
+  private final Map<String, Caller> byDistinguishedName = new HashMap<>();
+
+  private final List<CallerLine> lines = new ArrayList<>();
+  private long checksum;
+
+  private CallerList() {}
+
+  /** Parses a file; the exception names the first invalid line. */
+  public static CallerList parse(List<String> lines) throws CallerFileException {
+    CallerList list = new CallerList();
+    for (int i = 0; i < lines.size(); i++) {
+      if (!CallerLine.isBlank(lines.get(i))) {
+        try {
+          list.add(CallerLine.parse(lines.get(i)));
+        } catch (IllegalArgumentException wrong) {
+          throw new CallerFileException("line " + (i + 1) + ": " + wrong.getMessage());
+        }
+      }
+    }
+    return list;
+  }
+
+  public Optional<Caller> ofToken(String token) {
+    byte[] hash = BearerToken.hash(token);
+    // the lookup time depends only on the hash, which callers cannot choose
+    TokenHolder holder = byHash.get(start(hash));
+    return holder != null && MessageDigest.isEqual(holder.hash, hash)
+        ? Optional.of(holder.caller)
+        : Optional.empty();
+  }
+
+  /**
+   * The owner of a certificate; a distinguished name match takes precedence over a common name
+   * match.
+   */
+  public Optional<Caller> ofSubject(X500Principal subject) {
+    Caller whole = byDistinguishedName.get(CertificateSubject.distinguishedName(subject));
+    return whole != null
+        ? Optional.of(whole)
+        : CertificateSubject.commonName(subject).map(byCommonName::get);
+  }
+
+  /** The callers in the order of the file. */
+  public List<CallerLine> lines() {
+    return List.copyOf(lines);
+  }
+
+  /** A checksum of the callers. Their order, spacing and comments do not affect it. */
+  long checksum() {
+    return checksum;
+  }
+
+  boolean hasTokens() {
+    return !byHash.isEmpty();
+  }
+
+  boolean hasSubjects() {
+    return !byCommonName.isEmpty() || !byDistinguishedName.isEmpty();
+  }
+
+  private void add(CallerLine line) {
+    String credential = line.credential();
+    String value = credential.substring(credential.indexOf(':') + 1);
+    Object before;
+    if (credential.startsWith(BearerToken.HASH_PREFIX)) {
+      byte[] hash = BearerToken.parseHash(credential);
+      before = byHash.put(start(hash), new TokenHolder(hash, line.caller()));
+    } else if (value.isBlank()) {
+      throw new IllegalArgumentException("the subject is empty");
+    } else if (credential.startsWith(CallerLine.COMMON_NAME_PREFIX)) {
+      before = byCommonName.put(value, line.caller());
+    } else {
+      before = byDistinguishedName.put(distinguishedName(value), line.caller());
+    }
+    if (before != null) {
+      throw new IllegalArgumentException("an earlier line has the same token or subject");
+    }
+    lines.add(line);
+    checksum += start(BearerToken.hash(line.toString()));
+  }
+
+  private static String distinguishedName(String text) {
+    try {
+      return CertificateSubject.distinguishedName(text);
+    } catch (IllegalArgumentException wrong) {
+      throw new IllegalArgumentException("not a distinguished name: " + text, wrong);
+    }
+  }
+
+  private static long start(byte[] hash) {
+    return ByteBuffer.wrap(hash).getLong();
+  }
+}
