@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.config.AuthSettings;
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
 import io.herald.http.response.ClusterResponse;
@@ -57,9 +58,7 @@ final class LocalClusterNode {
     flags.add(address("tcp-address", 4150 + offset));
     flags.add(address("http-address", 4151 + offset));
     flags.add(address("https-address", 4152 + offset));
-    flags.add(address("lookup-tcp-address", 4160 + offset));
-    flags.add(address("lookup-http-address", 4161 + offset));
-    flags.add(address("console-address", 4171 + offset));
+    flags.add("--port-offset=" + offset); // the lookup ports and the console follow the HTTP host
     flags.add(address("cluster-address", CLUSTER_PORT + offset));
     for (int seed = 0; seed < COUNT; seed++) {
       flags.add(address("cluster-seed", CLUSTER_PORT + portOffset + seed * PORT_STEP));
@@ -145,9 +144,12 @@ final class LocalClusterNode {
     return get("/ready").isPresent();
   }
 
-  /** The replicas as the node itself reports them; empty if it does not respond. */
+  /**
+   * The replicas as the node itself reports them; empty if it does not respond or needs a token.
+   */
   List<ReplicaSummary> replicas() throws IOException {
-    Optional<byte[]> json = get("/cluster");
+    boolean needsToken = settings.auth().auth() != AuthSettings.Auth.NONE;
+    Optional<byte[]> json = needsToken ? Optional.empty() : get("/cluster");
     if (json.isEmpty()) {
       return List.of();
     }

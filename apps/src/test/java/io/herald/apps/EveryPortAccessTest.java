@@ -18,6 +18,7 @@ import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -261,15 +262,16 @@ class EveryPortAccessTest {
   void everyEndpointNeedsItsRoleOnEveryPathToIt() throws Exception {
     for (RunningNode node : NODES) {
       for (String[] row : endpoints()) {
-        String request = row[1] + " " + harmless(row);
         String path = row[2].replaceAll("\\?.*", "");
         for (String caller : CALLERS) {
           boolean isProbe = path.matches("/(ping|ready|alive)");
           String expected = isProbe ? ALLOWED : outcome(caller, isGranted(row, caller));
           Endpoint port = row[0].equals("nsqd") ? node.http() : node.lookupHttp().orElseThrow();
+          String target = row[2].replace("TOPIC", "http");
+          String request = row[1] + " " + (expected.equals(ALLOWED) ? harmless(target) : target);
           compare(expected, outcome(send(port, caller, request)), node, caller, request);
-          if (!expected.equals(ALLOWED)) {
-            expectRejectedWhenForwarded(node, caller, request);
+          if (row[0].equals("nsqd") && !isProbe) {
+            expectTheSameWhenForwarded(expected, node, caller, request);
           }
         }
       }
@@ -285,8 +287,7 @@ class EveryPortAccessTest {
   }
 
   /** An unknown parameter, which is rejected after authorization, keeps the nodes running. */
-  private static String harmless(String[] row) {
-    String target = row[2].replace("TOPIC", "http");
+  private static String harmless(String target) {
     return target.matches("/(cluster/|debug/|loglevel|backup|verify|channel/receive).*")
         ? target + "&unknown=1"
         : target;
@@ -304,18 +305,18 @@ class EveryPortAccessTest {
     };
   }
 
-  private void expectRejectedWhenForwarded(RunningNode node, String caller, String request)
-      throws Exception {
+  private void expectTheSameWhenForwarded(
+      String expected, RunningNode node, String caller, String request) throws Exception {
     String separator = request.contains("?") ? "&" : "?";
     Endpoint other = NODES.get((NODES.indexOf(node) + 1) % NODES.size()).http();
     String forwarded = request + separator + "cluster=true&node=" + other;
     String viaConsole = request.replace(" /", " /do/");
-    if (send(node.http(), caller, forwarded).statusCode() < 400) {
-      compare(DENIED, ALLOWED, node, caller, forwarded);
-    }
-    if (!request.startsWith("GET")
-        && send(node.console().orElseThrow(), caller, viaConsole).statusCode() < 400) {
-      compare(DENIED, ALLOWED, node, caller, viaConsole);
+    compare(expected, outcome(send(node.http(), caller, forwarded)), node, caller, forwarded);
+    if (!request.startsWith("GET")) {
+      HttpResponse<String> response = send(node.console().orElseThrow(), caller, viaConsole);
+      if (response.statusCode() != 404 && response.statusCode() != 405) { // it offers only some
+        compare(expected, outcome(response), node, caller, viaConsole);
+      }
     }
   }
 
@@ -396,7 +397,12 @@ class EveryPortAccessTest {
         NsqConnection narrowed = subscribed(node, "narrowed");
         NsqConnection demoted = subscribed(node, "demoted");
         NsqConnection kept = subscribed(node, "kept");
-        NsqConnection publisher = open(node)) {
+        NsqConnection publisher = open(node);
+        Socket slow = new Socket(node.http().host(), node.http().port())) {
+      String head =
+          "POST /pub?topic=published HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\nContent-Length: 200001\r\n\r\n%s";
+      slow.getOutputStream()
+          .write(head.formatted(TOKENS.get("revoked"), "x".repeat(200_000)).getBytes(UTF_8));
       publisher.auth(TOKENS.get("narrowed"));
       publisher.pub("published", "before");
       String receive = "POST /channel/receive?topic=live&channel=polled&wait=50s";
@@ -424,6 +430,8 @@ class EveryPortAccessTest {
       assertThat(demoted.reply().text()).startsWith("E_UNAUTHORIZED ").contains("dead letters");
       assertThat(revokedPoll.get().statusCode()).isEqualTo(401);
       assertThat(narrowedPoll.get().statusCode()).isEqualTo(403);
+      slow.getOutputStream().write('x');
+      assertThat(new String(slow.getInputStream().readNBytes(12), UTF_8)).isEqualTo("HTTP/1.1 401");
       publisher.send(CommandBytes.pub("published", BODY));
       assertThat(publisher.reply().text()).startsWith("E_UNAUTHORIZED ");
       kept.pub("live", "after");

@@ -147,34 +147,29 @@ public final class SettingsLoader {
    * nsqlookupd or an nsqadmin may need their ports.
    */
   private void placeAddedListeners(Program program) {
-    Optional<String> http =
-        Optional.of(hostFor(value(HttpSettings.HTTP_ADDRESS)))
-            .filter(any -> program != Program.NSQD);
-    putDefaultHost(ConsoleSettings.CONSOLE_ADDRESS, http);
-    putDefaultHost(LookupSettings.LOOKUP_HTTP_ADDRESS, http);
+    Endpoint http = value(HttpSettings.HTTP_ADDRESS);
+    putDefaultHost(ConsoleSettings.CONSOLE_ADDRESS, http, program != Program.NSQD);
+    putDefaultHost(LookupSettings.LOOKUP_HTTP_ADDRESS, http, program != Program.NSQD);
 
     boolean authenticates =
         value(AuthSettings.AUTH) != AuthSettings.Auth.NONE
             || !value(AuthSettings.AUTH_HTTP_ADDRESS).isEmpty()
             || value(TlsSettings.TLS_CLIENT_AUTH_POLICY)
                 == TlsSettings.ClientAuthPolicy.REQUIRE_VERIFY;
-    Endpoint tcp = value(BrokerSettings.TCP_ADDRESS);
-    putDefaultHost(
-        LookupSettings.LOOKUP_TCP_ADDRESS,
-        value(LookupSettings.LOOKUP_HTTP_ADDRESS)
-            .filter(any -> program != Program.NSQD && !authenticates)
-            .map(lookup -> hostFor(lookup.isAllInterfaces() ? tcp : lookup)));
+    boolean takesNsqds =
+        program != Program.NSQD
+            && !authenticates
+            && value(LookupSettings.LOOKUP_HTTP_ADDRESS).isPresent();
+    Endpoint followed = http.isAllInterfaces() ? value(BrokerSettings.TCP_ADDRESS) : http;
+    putDefaultHost(LookupSettings.LOOKUP_TCP_ADDRESS, followed, takesNsqds);
   }
 
-  /** The host for a listener that follows this one; loopback for a Unix socket. */
-  private static String hostFor(Endpoint followed) {
-    return followed.isPath() ? "127.0.0.1" : followed.host();
-  }
-
-  /** Moves a listener's default port to a host, or closes it if there is none. */
-  private void putDefaultHost(Setting<Optional<Endpoint>> listener, Optional<String> host) {
+  /** Moves a listener's default port to the host of another; loopback stands in for a path. */
+  private void putDefaultHost(
+      Setting<Optional<Endpoint>> listener, Endpoint followed, boolean isOpen) {
+    String host = followed.isPath() ? "127.0.0.1" : followed.host();
     int port = listener.defaultValue().orElseThrow().port();
-    putDefault(listener, host.map(name -> new Endpoint(name, port)));
+    putDefault(listener, isOpen ? Optional.of(new Endpoint(host, port)) : Optional.empty());
   }
 
   @SuppressWarnings("unchecked") // the map holds the value that this same setting parsed

@@ -116,7 +116,7 @@ class ProgramTest {
           HERALD | --tcp-address=10.0.0.1:1                              | 10.0.0.1:4160 0.0.0.0:4161 0.0.0.0:4171
           HERALD | --http-address=[::1]:1 --port-offset=1                | [::1]:4161 [::1]:4162 [::1]:4172
           HERALD | --tcp-address=/tmp/t --http-address=/tmp/h            | 127.0.0.1:4160 127.0.0.1:4161 127.0.0.1:4171
-          HERALD | --lookup-http-address=10.0.0.1:1                      | 10.0.0.1:4160 10.0.0.1:1 0.0.0.0:4171
+          HERALD | --lookup-http-address=10.0.0.1:1                      | 0.0.0.0:4160 10.0.0.1:1 0.0.0.0:4171
           HERALD | --lookup-http-address=                                | - - 0.0.0.0:4171
           HERALD | --auth=token --auth-file=f                            | - 0.0.0.0:4161 0.0.0.0:4171
           HERALD | --auth-http-address=a:1                               | - 0.0.0.0:4161 0.0.0.0:4171

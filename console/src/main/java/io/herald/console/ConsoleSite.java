@@ -353,10 +353,10 @@ public final class ConsoleSite implements HttpSite {
         ClientMemory.ofPublish(exchange.expectedBytes(bytesMax), 1),
         memory -> {
           HttpRequest reserved = user.request().addAttribute(Exchange.BODY_MEMORY, memory);
-          ConsoleUser sender = new ConsoleUser(reserved, user.caller());
           return exchange
               .body(bytesMax, bodyTooBig())
-              .thenComposeAsync(body -> work.apply(sender, body), runtime.executor());
+              .thenComposeAsync( // the caller may have lost rights while the body arrived
+                  body -> work.apply(ConsoleUser.of(reserved, gate), body), runtime.executor());
         });
   }
 

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
+import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeSet;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -209,7 +211,9 @@ final class StatCommand extends Tool {
       return brokers;
     }
     ClientSettings settings =
-        ClientSettings.DEFAULTS.with(ClientSettings.LOOKUPD_POLL_TIMEOUT, requestTimeout);
+        ClientSettings.DEFAULTS
+            .with(ClientSettings.LOOKUPD_POLL_TIMEOUT, requestTimeout)
+            .with(ClientSettings.AUTH_SECRET, token().orElse(""));
     Collection<String> found = new TreeSet<>();
     for (String lookup : lookups) {
       try {
@@ -229,6 +233,7 @@ final class StatCommand extends Tool {
         (HttpURLConnection) URI.create("http://" + broker + query).toURL().openConnection();
     http.setConnectTimeout((int) connectTimeout.toMillis());
     http.setReadTimeout((int) requestTimeout.toMillis());
+    token().ifPresent(token -> http.setRequestProperty("Authorization", "Bearer " + token));
     try (InputStream answer = http.getInputStream()) {
       return JSON.readTree(answer);
     } catch (IOException e) {
@@ -236,9 +241,16 @@ final class StatCommand extends Tool {
     }
   }
 
+  /** The token from the environment, because the original has no flag for one. */
+  private static Optional<String> token() {
+    return new ServerOptions().token();
+  }
+
   /** Adds the address, which the JDK omits when a connection is refused. */
   private static IOException failure(String address, IOException e) {
     String reason = e instanceof UnknownHostException ? "unknown host" : e.getMessage();
-    return new IOException(address + ": " + reason, e);
+    boolean isDenied = String.valueOf(reason).matches("(?s).*(code:|returned) 40[13]\\b.*");
+    String remedy = isDenied ? "; set HERALD_TOKEN_FILE to a token with the read role" : "";
+    return new IOException(address + ": " + reason + remedy, e);
   }
 }

@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import io.herald.client.ClientListener;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.Message;
@@ -16,6 +17,7 @@ import io.herald.protocol.text.TimeText;
 import io.herald.tools.StopSignals;
 import io.herald.tools.source.BrokerOptions;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
@@ -75,6 +77,7 @@ public final class TailCommand implements Callable<Integer> {
   private StopSignals signals;
   private long printed;
   private String warned = "";
+  private volatile String denial; // null unless a node has denied the subscription
 
   /** Prints messages to {@code out} and notices to {@code err}. */
   public TailCommand(PrintStream out, PrintStream err) {
@@ -155,6 +158,13 @@ public final class TailCommand implements Callable<Integer> {
   private void consume(Subject subject) throws NodeException, InterruptedException {
     // The consumer would retry forever if the address or the token were wrong.
     var unused = node.client().get(RequestTarget.of("/nodes"));
+    try { // or if the token had no access to the topic
+      unused = node.client().get(RequestTarget.of("/lookup").with("topic", subject.topic()));
+    } catch (NodeException failure) {
+      if (failure.isPermanent()) {
+        throw failure;
+      }
+    }
     BrokerOptions brokers = BrokerOptions.of(node.server());
     ClientSettings settings =
         brokers.connect(
@@ -166,10 +176,28 @@ public final class TailCommand implements Callable<Integer> {
             List.of());
     signals = StopSignals.install();
     Consumer consumer =
-        brokers.consumer(subject.topic(), channel, settings).startBatches(this::handle);
+        brokers
+            .consumer(subject.topic(), channel, settings)
+            .listener(new StopWhenDenied())
+            .startBatches(this::handle);
     signals.started();
     signals.await();
     consumer.close(Duration.ofSeconds(5));
+    if (denial != null) {
+      throw new NodeException(
+          denial + "; the token from --token-file needs the consume role for " + subject);
+    }
+  }
+
+  /** A service waits for access to be granted, but a command should fail. */
+  private final class StopWhenDenied implements ClientListener {
+    @Override
+    public void disconnected(String address, IOException reason) {
+      if (String.valueOf(reason.getMessage()).matches("(?s).*E_(UNAUTHORIZED|AUTH_FAILED).*")) {
+        denial = address + ": " + reason.getMessage();
+        signals.requestStop();
+      }
+    }
   }
 
   /** Prints messages; those beyond the limit, or that cannot be written, are requeued. */

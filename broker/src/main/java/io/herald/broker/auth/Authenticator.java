@@ -142,7 +142,7 @@ public final class Authenticator implements AutoCloseable {
    * stay revoked and must not reach another system.
    */
   public Optional<CompletableFuture<AuthGrant>> query(Credentials credentials) {
-    if (auth() == Auth.TOKEN && BearerToken.hasPrefix(credentials.token())) {
+    if (file.isPresent() && BearerToken.hasPrefix(credentials.token())) {
       return Optional.empty();
     }
     String commonName = credentials.subject.flatMap(CertificateSubject::commonName).orElse("");

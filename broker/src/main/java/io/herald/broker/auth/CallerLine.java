@@ -15,7 +15,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * One line of the callers file. Fields are separated by whitespace and may be quoted.
+ * One line of the callers file. Fields are separated by whitespace and may be quoted. A field that
+ * starts with {@code #} begins a comment.
  *
  * <pre>
  * NAME  sha256:HASH | cn:COMMON-NAME | dn:DISTINGUISHED-NAME  ROLE[,ROLE...]  [TOPIC-REGEX ...]
@@ -85,6 +86,9 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
     Matcher matcher = FIELD.matcher(line.strip());
     int end = 0;
     while (matcher.find()) {
+      if (matcher.group(2) != null && matcher.group(2).startsWith("#")) {
+        return fields; // the rest is a comment
+      }
       fields.add(matcher.group(1) == null ? matcher.group(2) : matcher.group(1));
       end = matcher.end();
     }

@@ -136,11 +136,14 @@ final class Authentication {
    * @throws ProtocolException if the connection must be closed
    */
   void reauthorize() throws ProtocolException {
-    if (!isListed) {
+    if (caller == null) {
       return;
     }
     boolean couldDeadLetter = sub != null && allowsDeadLetters(sub);
     if (!findListed()) {
+      if (!isListed) {
+        return; // an auth server decides
+      }
       throw new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed: access has been revoked");
     }
     if (sub != null) {
@@ -271,7 +274,9 @@ final class Authentication {
     pendingQuery = null;
     AuthGrant answer =
         given.orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
-    identify(answer.caller(), answer.identityUrl());
+    if (!findListed()) { // the file may have been reloaded during the query
+      identify(answer.caller(), answer.identityUrl());
+    }
     expiresNanos = NodeClock.monotonicNanos() + answer.ttl().toNanos();
     if (held != null) {
       ClientCommand command = held;

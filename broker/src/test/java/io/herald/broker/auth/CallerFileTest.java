@@ -117,7 +117,7 @@ class CallerFileTest {
     String line =
         CallerLine.of("a", BearerToken.hashText("t"), "publish", List.of("orders.*,x{1,2}", "[^,]"))
             .toString();
-    Files.writeString(path, line);
+    Files.writeString(path, line + " # no longer \"xxx");
 
     Caller caller =
         CallerFile.read(path, AuthSettings.Auth.TOKEN).callers().ofToken("t").orElseThrow();

@@ -90,7 +90,7 @@ public final class Exchange {
   private boolean isHolding; // holds memory from the response queue
   private long decodedBytes; // 0 unless the body has been decompressed
   private long fanOutBytes;
-  private Caller caller;
+  private volatile Caller caller;
   private Optional<HttpGate.Admission> admission = Optional.empty();
   private String remark = "";
   private boolean isOwn;
@@ -508,7 +508,12 @@ public final class Exchange {
         .withoutSizeLimit()
         .getDataBytes()
         .runFoldAsync(
-            Done.getInstance(), (done, chunk) -> sink.apply(chunk), runtime.materializer())
+            Done.getInstance(),
+            (done, chunk) -> {
+              admission.ifPresent(HttpGate.Admission::require); // a slow body must not outlast it
+              return sink.apply(chunk);
+            },
+            runtime.materializer())
         .exceptionallyComposeAsync(
             broken ->
                 CompletableFuture.failedStage(

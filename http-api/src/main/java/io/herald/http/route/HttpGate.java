@@ -250,9 +250,18 @@ public final class HttpGate {
       if (caller.isEmpty() && wantsTokens()) {
         return Optional.of(unauthenticated(exchange.request()));
       }
+      caller.ifPresent(exchange::caller); // its topics may have changed, for later checks
       return caller.filter(known -> isGranted(known, exchange, access)).isPresent()
           ? Optional.empty()
           : Optional.of(new HttpError(403, "FORBIDDEN"));
+    }
+
+    /** Throws the 401 or 403 error if the caller has lost its access. */
+    void require() {
+      Optional<HttpError> revoked = revocation();
+      if (revoked.isPresent()) {
+        throw revoked.get();
+      }
     }
 
     /**
@@ -284,10 +293,7 @@ public final class HttpGate {
           Flow.of(ByteString.class)
               .map(
                   chunk -> {
-                    Optional<HttpError> revoked = revocation();
-                    if (revoked.isPresent()) {
-                      throw revoked.get();
-                    }
+                    require();
                     return chunk;
                   }));
     }
