@@ -132,7 +132,7 @@ class EveryPortAccessTest {
       GET /view/config?topic=web | read
       GET /view/nodes | read*
       GET /view/node?node=NODE | read*
-      GET /view/audit | read*
+      GET /view/audit | read
       GET /view/find?q=web | read*
       GET /config/log_level | read
       GET /render?target=x | read

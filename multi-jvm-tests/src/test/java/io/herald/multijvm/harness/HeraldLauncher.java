@@ -31,7 +31,7 @@ public final class HeraldLauncher {
             address(output, "TCP"),
             address(output, "HTTP"),
             address(output, "lookup TCP"),
-            address(output, "lookup HTTP"),
+            address(output, "lookup HTTPS?"),
             address(output, "console"));
     return new BrokerProcess(child, List.of(), addresses, dataPath, options.dataPath() == null);
   }
