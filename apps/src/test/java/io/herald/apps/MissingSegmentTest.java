@@ -3,11 +3,14 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.persistence.journal.Restore;
 import io.herald.protocol.file.FileStatus;
 import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +20,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The messages of a missing segment wait until it is put back, or an operator skips them. */
 class MissingSegmentTest {
@@ -95,6 +100,29 @@ class MissingSegmentTest {
       assertThat(numbers(finish(consumer, 6))).containsExactly(4, 5, 6, 7, 8, 9);
     }
     assertThat(missing().isMissingNode()).isTrue();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aBackupRemembersWhatIsMissing(boolean isOpenSegment) throws Exception {
+    restartWithout(isOpenSegment ? segment(3) : logFile(2, 4));
+    Path backup = root.resolve("backup");
+    node.herald("backup", backup.toString());
+    node.stop();
+    try (InputStream in = Files.newInputStream(backup)) {
+      Restore.run(in, root.resolve("restored"), (bytes, total) -> {});
+    }
+
+    node = new NodeUnderTest(root.resolve("restored"), "--segment-bytes=1MiB");
+
+    try (NsqConnection consumer = node.consumer("t", "c", 10)) {
+      assertThat(numbers(finish(consumer, 4))).containsExactly(0, 1, 2, 3);
+      assertThat(node.post(409, "/topic/skip-lost?topic=t").path("message").asText())
+          .contains(isOpenSegment ? "an unknown number" : "discard 1 unfinished");
+    }
+    assertThat(LiveFiles.below(root.resolve("restored/snapshots")).map(Path::toString))
+        .anyMatch(
+            marker -> marker.matches(isOpenSegment ? ".*\\|3/0+1.exists" : ".*\\|2/0+4.exists"));
   }
 
   @Test

@@ -74,8 +74,9 @@ public final class LocalBackupPart implements Backup.Part {
   }
 
   private List<String> ids() throws IOException {
-    // A damaged log may have no files; it must not be omitted silently.
-    return Stream.concat(store.ids().stream(), store.damaged().keySet().stream())
+    // A damaged or missing log may have no files; it must not be omitted silently.
+    return Stream.of(store.ids(), store.damaged().keySet(), store.markedSegments())
+        .flatMap(Collection::stream)
         .distinct()
         .filter(isWanted)
         .toList();

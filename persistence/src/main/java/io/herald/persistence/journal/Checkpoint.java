@@ -76,7 +76,10 @@ public final class Checkpoint implements AutoCloseable {
     Path directory = data.journal().resolve(EscapedName.of(persistenceId));
     if (!FileStatus.exists(directory)) {
       store.checkIsComplete(persistenceId);
-      return 0;
+      if (!LogMarker.isUsedBy(persistenceId)
+          || !FileStatus.exists(data.snapshots().resolve(directory.getFileName()))) {
+        return 0;
+      }
     }
     EventLog log = afterWrites(persistenceId);
     List<Part> parts = new ArrayList<>();
@@ -91,12 +94,29 @@ public final class Checkpoint implements AutoCloseable {
                 long bytes = isGrowing ? view.end() : Files.size(file.path());
                 parts.add(link(file.path(), bytes, log.beforeCopy(file, bytes)));
               }
+              if (log.lacksFiles()) {
+                addMissing(log, view, directory, parts);
+              }
               addOther(directory.resolve(DeletionMark.FILE), parts);
               addOther(directory.resolve(EscapedName.ID_FILE), parts);
               return view.highestSequenceNr();
             });
     byId.put(persistenceId, parts);
     return highest;
+  }
+
+  /**
+   * Adds the markers of a log's missing files, or else a restored node would take the log for
+   * complete and skip their messages. Also adds those files that have been put back.
+   */
+  private void addMissing(EventLog log, EventLog.View view, Path directory, List<Part> parts)
+      throws IOException {
+    for (long first : log.missingFiles()) {
+      addOther(LogMarker.path(store.dataDirectory(), log.persistenceId(), first), parts);
+      if (view.files().stream().noneMatch(file -> file.firstSequenceNr() == first)) {
+        addOther(directory.resolve(LogFile.name(first)), parts);
+      }
+    }
   }
 
   private EventLog afterWrites(String persistenceId) throws IOException {

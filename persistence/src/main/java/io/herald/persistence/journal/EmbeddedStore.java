@@ -247,6 +247,13 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return LogDirectories.persistenceIds(data.journal());
   }
 
+  /** The segments that have a {@link LogMarker}, including those whose directory is missing. */
+  public List<String> markedSegments() throws IOException {
+    return LogDirectories.persistenceIds(data.snapshots()).stream()
+        .filter(LogMarker::isUsedBy)
+        .toList();
+  }
+
   /**
    * The persistence IDs whose local replica is damaged, each with the highest sequence number known
    * to exist on other nodes. They cannot be read until {@link #replaceLog} has copied them.

@@ -748,6 +748,11 @@ final class EventLog {
     return missingFiles.stream().anyMatch(first -> first > view.highestSequenceNr());
   }
 
+  /** The first sequence numbers of the missing files. */
+  List<Long> missingFiles() {
+    return missingFiles;
+  }
+
   /** Sets the first sequence numbers of the missing files. */
   void missingFiles(List<Long> firstSequenceNrs) {
     missingFiles = firstSequenceNrs;

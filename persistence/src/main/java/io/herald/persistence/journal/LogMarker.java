@@ -27,8 +27,8 @@ final class LogMarker {
   /** Marks a file whose name is durable, and whose first events can no longer be rolled back. */
   static void create(EventLog.Context context, String persistenceId, LogFile file)
       throws IOException {
-    Path directory = directory(context, persistenceId);
-    Path marker = LogFile.sibling(directory.resolve(file.path().getFileName()), SUFFIX);
+    Path marker = path(context.data(), persistenceId, file.firstSequenceNr());
+    Path directory = marker.getParent();
     if (!FileStatus.exists(marker)) {
       if (!FileStatus.exists(directory)) {
         LogDirectories.create(context.storage(), directory, persistenceId);
@@ -42,7 +42,7 @@ final class LogMarker {
     if (!isUsedBy(persistenceId)) {
       return List.of();
     }
-    return FileStatus.listIfExists(directory(context, persistenceId)).stream()
+    return FileStatus.listIfExists(directory(context.data(), persistenceId)).stream()
         .map(path -> path.getFileName().toString())
         .filter(name -> name.endsWith(SUFFIX))
         .map(name -> LogFile.firstSequenceNrOf(Path.of(name.replace(SUFFIX, LogFile.SUFFIX))))
@@ -50,7 +50,13 @@ final class LogMarker {
         .toList();
   }
 
-  private static Path directory(EventLog.Context context, String persistenceId) {
-    return context.data().snapshots().resolve(EscapedName.of(persistenceId));
+  /** The marker of the file that begins with this event. */
+  static Path path(DataDirectory data, String persistenceId, long firstSequenceNr) {
+    return LogFile.sibling(
+        directory(data, persistenceId).resolve(LogFile.name(firstSequenceNr)), SUFFIX);
+  }
+
+  private static Path directory(DataDirectory data, String persistenceId) {
+    return data.snapshots().resolve(EscapedName.of(persistenceId));
   }
 }
