@@ -378,7 +378,9 @@ final class PartitionLog {
    * were put back during it count only for the next one.
    */
   boolean findsOpenSegmentMissing() {
-    return (lackedFilesBeforeRecovery || lacksFiles()) && !isRestoring();
+    // The operator who recovers a group from its last replica has accepted what that lacks.
+    boolean isLossAccepted = isRestoring() && ownership.recoveredMillis() > 0;
+    return (lackedFilesBeforeRecovery || lacksFiles()) && !isLossAccepted;
   }
 
   private boolean lacksFiles() {

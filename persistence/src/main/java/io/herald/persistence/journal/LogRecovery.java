@@ -185,7 +185,8 @@ record LogRecovery(
           repairHeader(target, bytes);
         }
         long promised = startFromIndex(target, bytes);
-        long durableTo = keptEnd;
+        // Without an index entry, nothing shows that an fsync of the header has ever succeeded.
+        long durableTo = keptEnd == LogFile.HEADER_BYTES ? 0 : keptEnd;
         long highestSeen = scan(target, bytes);
         if (bytes > keptEnd) {
           long to = endIsUnknown ? 0 : highestSeen;
