@@ -72,7 +72,7 @@ class ConfigTest {
     "https_address, 0.0.0.0:4152",
     "auth_http_request_method, get",
     "statsd_prefix, nsq.%s",
-    "http_auth, none",
+    "auth, none",
     "durability, power",
     "retention_age, 72h"
   })
