@@ -45,14 +45,19 @@ final class SegmentAuditor {
 
   /** Reports that a read has found files missing, and returns its failure. Thread-safe. */
   ArchiveException missing(Segment segment) {
-    String id = log.id.segmentPersistenceId(segment.number());
-    log.shared.eventWriter().ifPresent(store -> store.reopen(id));
+    lookForReturnedFiles(segment);
     suspects.add(segment.number());
     String problem = describe(segment);
     if (log.ownership.isValid()) { // otherwise the next leader may have deleted the segment
       report(problem);
     }
     return new ArchiveException(ArchiveException.Kind.LOCAL, problem);
+  }
+
+  /** Lets the store find the files that an operator has put back. Thread-safe. */
+  void lookForReturnedFiles(Segment segment) {
+    String id = log.id.segmentPersistenceId(segment.number());
+    log.shared.eventWriter().ifPresent(store -> store.reopen(id));
   }
 
   /** Says which messages are missing, and what the operator can do. */
@@ -142,6 +147,7 @@ final class SegmentAuditor {
           || damage.loss().offsets().without(current.archived().loss().offsets()).isEmpty()) {
         suspects.remove(segment.number());
       } else {
+        lookForReturnedFiles(segment); // perhaps no channel reads this segment
         found.add(new MissingSegment(segment, damage, false));
       }
     }
