@@ -101,7 +101,8 @@ class DocumentationTest {
   void everyLinkLeadsToAPageAndItsHeading() throws IOException {
     List<String> broken = new ArrayList<>();
     for (Path page : pages()) {
-      for (Matcher link = LINK.matcher(Files.readString(page)); link.find(); ) {
+      for (Matcher link = LINK.matcher(Files.readString(page).replaceAll("(?s)```.*?```", ""));
+          link.find(); ) {
         Path target = link.group(1).isEmpty() ? page : page.resolveSibling(link.group(1));
         String heading = link.group(2);
         if (!Files.exists(target) || (heading != null && !headings(target).contains(heading))) {

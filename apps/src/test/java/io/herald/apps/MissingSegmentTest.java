@@ -142,6 +142,20 @@ class MissingSegmentTest {
   }
 
   @Test
+  void skipLostKeepsASegmentThatWasPutBackAndHasNotBeenReadSince() throws Exception {
+    Path second = segment(2);
+    restartWithout(second);
+    assertThat(missing().path("messages").asInt()).isEqualTo(4);
+    Files.move(root.resolve("away0"), second);
+
+    assertThat(node.herald("topic", "skip-lost", "t", "--yes")).doesNotContain("skipped 4");
+
+    try (NsqConnection consumer = node.consumer("t", "c", 10)) {
+      assertThat(numbers(finish(consumer, 10))).containsExactly(0, 1, 2, 3, 4, 5, 6, 7, 8, 9);
+    }
+  }
+
+  @Test
   void aMissingOpenSegmentIsNotWrittenAgainAndRewindsNoChannel() throws Exception {
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
       var unused = finish(consumer, 9);

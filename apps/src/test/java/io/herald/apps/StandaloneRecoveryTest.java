@@ -99,6 +99,7 @@ class StandaloneRecoveryTest {
     for (Path log : logs(".*")) {
       if (KEYS.groupOf(id(log)) == ABSENT) {
         PrivateDirectory.delete(log);
+        PrivateDirectory.delete(data.resolve("snapshots").resolve(log.getFileName()));
       }
     }
     writeIdentity();

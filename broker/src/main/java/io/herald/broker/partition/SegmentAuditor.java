@@ -13,6 +13,7 @@ import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.retry.LogLimit;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -34,6 +35,7 @@ import org.slf4j.LoggerFactory;
  */
 final class SegmentAuditor {
   private static final Logger LOG = LoggerFactory.getLogger(SegmentAuditor.class);
+  private static final Duration RECHECK_DELAY = Duration.ofMillis(250);
 
   private final PartitionLog log;
   private final Set<Long> suspects = ConcurrentHashMap.newKeySet(0); // numbers of segments
@@ -45,7 +47,7 @@ final class SegmentAuditor {
 
   /** Reports that a read has found files missing, and returns its failure. Thread-safe. */
   ArchiveException missing(Segment segment) {
-    lookForReturnedFiles(segment);
+    var unused = lookForReturnedFiles(segment);
     suspects.add(segment.number());
     String problem = describe(segment);
     if (log.ownership.isValid()) { // otherwise the next leader may have deleted the segment
@@ -54,10 +56,13 @@ final class SegmentAuditor {
     return new ArchiveException(ArchiveException.Kind.LOCAL, problem);
   }
 
-  /** Lets the store find the files that an operator has put back. Thread-safe. */
-  void lookForReturnedFiles(Segment segment) {
+  /** Lets the store find files that were put back; true if there are any. Thread-safe. */
+  CompletableFuture<Boolean> lookForReturnedFiles(Segment segment) {
     String id = log.id.segmentPersistenceId(segment.number());
-    log.shared.eventWriter().ifPresent(store -> store.reopen(id));
+    return log.shared
+        .eventWriter()
+        .map(store -> store.reopen(id))
+        .orElseGet(() -> CompletableFuture.completedFuture(false));
   }
 
   /** Says which messages are missing, and what the operator can do. */
@@ -125,7 +130,32 @@ final class SegmentAuditor {
         result.complete(List.copyOf(found));
         return;
       }
-      Segment segment = segments.next();
+      awaitReturnedFiles(segments.next());
+    }
+
+    /** Files that are back on the disk must not count as missing, or they could be skipped. */
+    private void awaitReturnedFiles(Segment segment) {
+      log.when(
+          lookForReturnedFiles(segment),
+          (hasReturned, failure) -> {
+            if (failure != null) {
+              result.completeExceptionally(failure);
+            } else if (!hasReturned) {
+              check(segment);
+            } else if (NodeClock.monotonicMillis() > untilMillis) {
+              String id = log.id.segmentPersistenceId(segment.number());
+              result.completeExceptionally(
+                  new IOException("files of " + id + " are still being put back"));
+            } else {
+              log.context.scheduleOnce(
+                  RECHECK_DELAY,
+                  log.context.getSelf(),
+                  new TopicPartition.Resumed(() -> awaitReturnedFiles(segment)));
+            }
+          });
+    }
+
+    private void check(Segment segment) {
       log.when(
           history.findDamage(log::locate, segment, suspects.contains(segment.number())),
           (damage, failure) -> {
@@ -147,7 +177,6 @@ final class SegmentAuditor {
           || damage.loss().offsets().without(current.archived().loss().offsets()).isEmpty()) {
         suspects.remove(segment.number());
       } else {
-        lookForReturnedFiles(segment); // perhaps no channel reads this segment
         found.add(new MissingSegment(segment, damage, false));
       }
     }

@@ -203,7 +203,7 @@ final class Tiering {
     if (log.current(segment) == null || log.cleaner().isBeingDeleted(segment)) {
       objects.sweepSoon();
     } else if (archive.uploadFailed(log.id, failure) == Kind.LOCAL) {
-      log.auditor.lookForReturnedFiles(segment);
+      var unused = log.auditor.lookForReturnedFiles(segment);
       leaveOut(segment);
     } else {
       backOff();

@@ -185,6 +185,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final ActorRef<TopicProtocol.Command> topic;
   private OverflowDedup overflowDedup; // null until an append needs it
   private boolean isReady;
+  private boolean isTailEstimated; // the channels have run while the open segment was missing
   private boolean isCollecting;
   private boolean isWaitingForRoom;
   private boolean waitsForSpace; // appends wait for a full partition to free space
@@ -517,15 +518,16 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   private void resume(SegmentRecovered segment) {
-    boolean wasMissing = log.isOpenSegmentMissing();
     log.segmentRecovered(segment);
     if (log.isOpenSegmentMissing()) {
+      isTailEstimated = true;
       reject(log.missingRefusal());
-    } else if (wasMissing) {
+    } else if (isTailEstimated && !log.isRestoring()) {
+      isTailEstimated = false;
       channels.restartAll(); // with the real tail, or the offsets that were skipped
     }
     recoverKeys();
-    if (!isReady && !log.isRestoring()) {
+    if (!isReady && (isTailEstimated || !log.isRestoring())) {
       isReady = true;
       if (log.isShared()) { // a single node starts at zero, as nsqd does
         stats.continueFrom(MESSAGES, log.publishedCount());

@@ -605,8 +605,8 @@ public final class PartitionWorld implements AutoCloseable {
     }
 
     @Override
-    public void reopen(String persistenceId) {
-      store.reopen(persistenceId);
+    public CompletableFuture<Boolean> reopen(String persistenceId) {
+      return store.reopen(persistenceId);
     }
   }
 }

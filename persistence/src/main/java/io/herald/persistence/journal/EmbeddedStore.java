@@ -313,18 +313,20 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /** See {@link EventWriter#reopen}. */
-  void reopen(String persistenceId) {
+  CompletableFuture<Boolean> reopen(String persistenceId) {
     LogSlot slot = slots.get(persistenceId);
-    if (slot != null && slot.isOpen()) {
-      var unused = // the next call retries a failure
-          async(
-              () -> {
-                if (slot.opening().join().hasNewFiles()) {
-                  retire(persistenceId, slot);
-                }
-                return null;
-              });
+    EventLog events = slot != null && slot.isOpen() ? slot.opening().join() : null;
+    if (events == null || !(events.lacksFiles() || events.wasNeverWritten())) {
+      return CompletableFuture.completedFuture(false);
     }
+    return async(
+        () -> {
+          boolean hasNewFiles = events.hasNewFiles();
+          if (hasNewFiles && events.hasKeptItsSize()) {
+            retire(persistenceId, slot);
+          }
+          return hasNewFiles;
+        });
   }
 
   /** A blocking operation. */

@@ -53,7 +53,7 @@ final class EventLog {
   private volatile long journalVersion; // one that has this directory
   private volatile boolean closed; // purged, or to be recovered again before its next use
   private volatile List<Long> missingFiles = List.of();
-  private volatile Size listed; // see hasNewFiles
+  private volatile Size listed; // see hasKeptItsSize
   private volatile boolean isReplaced; // by a copy from another node
 
   /**
@@ -758,17 +758,19 @@ final class EventLog {
     missingFiles = firstSequenceNrs;
   }
 
-  /**
-   * Whether the directory has files that this log lacks, and has kept its size for a second. A
-   * recovery would truncate a file that is still being copied.
-   */
+  /** Whether the directory has files that this log lacks. */
   boolean hasNewFiles() throws IOException {
     List<Long> found = LogFile.firstSequenceNrs(directory);
-    if (view.files().stream().map(LogFile::firstSequenceNr).toList().containsAll(found)) {
-      return false;
-    }
+    return !view.files().stream().map(LogFile::firstSequenceNr).toList().containsAll(found);
+  }
+
+  /**
+   * Whether the directory had the same size in a call at least a second ago. A recovery would
+   * truncate a file that is still being copied.
+   */
+  boolean hasKeptItsSize() throws IOException {
     long bytes = 0;
-    for (long first : found) {
+    for (long first : LogFile.firstSequenceNrs(directory)) {
       bytes += Files.size(directory.resolve(LogFile.name(first)));
     }
     Size before = listed;

@@ -49,10 +49,14 @@ public interface EventWriter {
   boolean lacksFiles(String persistenceId);
 
   /**
-   * Checks in the background whether missing files of a log have been put back. If so, later reads
-   * use them. Call it repeatedly.
+   * Makes the next read of a log see the files that an operator has put back, once they have kept
+   * their size for a second between two calls.
+   *
+   * @return whether there are such files, in which case earlier reads were incomplete
    */
-  void reopen(String persistenceId);
+  default CompletableFuture<Boolean> reopen(String persistenceId) {
+    return CompletableFuture.completedFuture(false);
+  }
 
   /** Completes when all acknowledged writes survive a power loss, whatever the durability. */
   default CompletableFuture<Done> sync() {
@@ -100,8 +104,8 @@ public interface EventWriter {
       }
 
       @Override
-      public void reopen(String persistenceId) {
-        store.reopen(persistenceId);
+      public CompletableFuture<Boolean> reopen(String persistenceId) {
+        return store.reopen(persistenceId);
       }
 
       @Override
