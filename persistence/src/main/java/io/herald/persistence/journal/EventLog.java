@@ -760,7 +760,8 @@ final class EventLog {
 
   /** Whether the directory has files that this log lacks. */
   boolean hasNewFiles() throws IOException {
-    List<Long> found = LogFile.firstSequenceNrs(directory);
+    List<Long> found =
+        FileStatus.exists(directory) ? LogFile.firstSequenceNrs(directory) : List.of();
     return !view.files().stream().map(LogFile::firstSequenceNr).toList().containsAll(found);
   }
 
