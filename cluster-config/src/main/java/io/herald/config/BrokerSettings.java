@@ -105,7 +105,7 @@ public record BrokerSettings(
 
   static final Setting<Integer> MEM_QUEUE_SIZE =
       Setting.ofNsqd("mem-queue-size", COUNT, 10_000)
-          .within(0, Integer.MAX_VALUE)
+          .clampedTo(0, Integer.MAX_VALUE)
           .describedAs(
               "Maximum number of messages that each partition of an ephemeral topic holds"
                   + " in memory; when it is full, the oldest are dropped. Other topics store"
@@ -114,41 +114,41 @@ public record BrokerSettings(
 
   static final Setting<Duration> MSG_TIMEOUT =
       Setting.ofNsqd("msg-timeout", DURATION, Duration.ofSeconds(60))
-          .within(MILLI, YEAR)
+          .clampedTo(MILLI, YEAR)
           .describedAs(
               "How long a message can stay in flight before it is requeued, unless the"
                   + " client requests a different timeout.");
 
   static final Setting<Duration> MAX_MSG_TIMEOUT =
       Setting.ofNsqd("max-msg-timeout", DURATION, Duration.ofMinutes(15))
-          .within(MILLI, YEAR)
+          .clampedTo(MILLI, YEAR)
           .describedAs(
               "Maximum time a message can stay in flight, even if the client keeps"
                   + " sending TOUCH.");
 
   static final Setting<Integer> MAX_MSG_SIZE =
       Setting.ofNsqd("max-msg-size", SMALL_SIZE, 1 << 20)
-          .within(1, FRAME_BYTES_MAX)
+          .clampedTo(1, FRAME_BYTES_MAX)
           .describedAs("Maximum size of a message body.");
 
   static final Setting<Integer> MAX_BODY_SIZE =
       Setting.ofNsqd("max-body-size", SMALL_SIZE, 5 << 20)
-          .within(1, FRAME_BYTES_MAX)
+          .clampedTo(1, FRAME_BYTES_MAX)
           .describedAs("Maximum body size of an MPUB command or an HTTP request.");
 
   static final Setting<Duration> MAX_REQ_TIMEOUT =
       Setting.ofNsqd("max-req-timeout", DURATION, Duration.ofDays(30))
-          .within(Duration.ZERO, TEN_YEARS)
+          .clampedTo(Duration.ZERO, TEN_YEARS)
           .describedAs("Maximum requeue delay for REQ (nsqd's default is 1h).");
 
   static final Setting<Duration> MAX_HEARTBEAT_INTERVAL =
       Setting.ofNsqd("max-heartbeat-interval", DURATION, Duration.ofSeconds(60))
-          .within(Duration.ofSeconds(1), YEAR)
+          .clampedTo(Duration.ofSeconds(1), YEAR)
           .describedAs("Maximum heartbeat interval that a client can request.");
 
   static final Setting<Integer> MAX_RDY_COUNT =
       Setting.ofNsqd("max-rdy-count", COUNT, 2500)
-          .within(1, Integer.MAX_VALUE)
+          .clampedTo(1, Integer.MAX_VALUE)
           .describedAs("Maximum ready count (RDY) per client.");
 
   static final Setting<Integer> MAX_NEGOTIATED_RDY_COUNT =
@@ -160,27 +160,27 @@ public record BrokerSettings(
 
   static final Setting<Integer> MAX_OUTPUT_BUFFER_SIZE =
       Setting.ofNsqd("max-output-buffer-size", SMALL_SIZE, 64 << 10)
-          .within(64, FRAME_BYTES_MAX)
+          .clampedTo(64, FRAME_BYTES_MAX)
           .describedAs("Maximum output buffer size that a client can request.");
 
   static final Setting<Duration> MAX_OUTPUT_BUFFER_TIMEOUT =
       Setting.ofNsqd("max-output-buffer-timeout", DURATION, Duration.ofSeconds(30))
-          .within(MILLI, YEAR)
+          .clampedTo(MILLI, YEAR)
           .describedAs("Maximum output buffer timeout that a client can request.");
 
   static final Setting<Duration> MIN_OUTPUT_BUFFER_TIMEOUT =
       Setting.ofNsqd("min-output-buffer-timeout", DURATION, Duration.ofMillis(25))
-          .within(MILLI, YEAR)
+          .clampedTo(MILLI, YEAR)
           .describedAs("Minimum output buffer timeout that a client can request.");
 
   static final Setting<Duration> OUTPUT_BUFFER_TIMEOUT =
       Setting.ofNsqd("output-buffer-timeout", DURATION, Duration.ofMillis(250))
-          .within(MILLI, YEAR)
+          .clampedTo(MILLI, YEAR)
           .describedAs("Output buffer timeout for clients that do not request one.");
 
   static final Setting<Integer> MAX_CHANNEL_CONSUMERS =
       Setting.ofNsqd("max-channel-consumers", COUNT, 0)
-          .within(0, Integer.MAX_VALUE)
+          .clampedTo(0, Integer.MAX_VALUE)
           .describedAs("Maximum number of consumer connections per channel; 0 = no limit.");
 
   static final Setting<Boolean> SNAPPY =
@@ -206,7 +206,7 @@ public record BrokerSettings(
 
   static final Setting<Duration> E2E_PROCESSING_LATENCY_WINDOW_TIME =
       Setting.ofNsqd("e2e-processing-latency-window-time", DURATION, Duration.ofMinutes(10))
-          .within(Duration.ofSeconds(1), YEAR)
+          .clampedTo(Duration.ofSeconds(1), YEAR)
           .describedAs("Time window over which the latency percentiles are calculated.");
 
   static final Setting<String> TOPOLOGY_REGION =

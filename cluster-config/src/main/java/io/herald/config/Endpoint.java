@@ -30,9 +30,13 @@ public record Endpoint(String host, int port) {
     return new Endpoint("0.0.0.0", port);
   }
 
-  /** Parses {@code host:port}, or a path, which must contain a slash. */
+  /**
+   * Parses {@code host:port}, or a path, which must contain a slash or end in {@code .sock}. As in
+   * Go, an empty port means 0.
+   */
   static Endpoint parseWithPath(String text) {
-    return text.indexOf('/') < 0 ? parse(text) : new Endpoint(text, NO_PORT);
+    boolean isPath = text.contains("/") || text.endsWith(".sock");
+    return isPath ? new Endpoint(text, NO_PORT) : parse(text.endsWith(":") ? text + 0 : text);
   }
 
   /** Parses a cluster address: {@code host:port}, or just a host. */

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -18,6 +19,7 @@ import java.util.stream.Stream;
  * @param validRange the range as a phrase that completes "must be ..."
  * @param zeroMeans the value that replaces 0; null if 0 has no special meaning
  * @param inNsqd whether nsqd has a flag with this name and meaning
+ * @param nearest the value to use instead of a rejected text; empty if the text is an error
  */
 public record Setting<T>(
     String name,
@@ -27,7 +29,8 @@ public record Setting<T>(
     String validRange,
     Supplier<T> zeroMeans,
     String description,
-    boolean inNsqd) {
+    boolean inNsqd,
+    Function<String, Optional<T>> nearest) {
   private static final Map<String, String> NSQD_KEYS =
       Map.of(
           "node-id", "id",
@@ -46,7 +49,8 @@ public record Setting<T>(
 
   /** A setting whose default depends on this machine. */
   static <T> Setting<T> derived(String name, ValueType<T> type, Supplier<T> fallback) {
-    return new Setting<>(name, type, fallback, any -> true, type.form(), null, "", false);
+    return new Setting<>(
+        name, type, fallback, any -> true, type.form(), null, "", false, any -> Optional.empty());
   }
 
   /** The settings of a record: for each component, the constant with the same name. */
@@ -74,24 +78,48 @@ public record Setting<T>(
         type.form() + " from " + write(least) + " to " + write(most));
   }
 
+  /**
+   * Like {@link #within}, for a flag of which nsqd accepts any number. A command line that works
+   * with nsqd must not fail, so a number outside the range selects the nearest end, with a warning.
+   */
+  @SuppressWarnings("unchecked") // the type must be comparable
+  Setting<T> clampedTo(T least, T most) {
+    Setting<T> strict = within(least, most);
+    Function<String, Optional<T>> end =
+        text -> {
+          try {
+            var value = (Comparable<T>) type.parser().apply(List.of(text));
+            return Optional.of(value.compareTo(least) < 0 ? least : most);
+          } catch (IllegalArgumentException | ArithmeticException unreadable) {
+            return Optional.of(most).filter(overflowed -> text.matches("\\d{10,}"));
+          }
+        };
+    return new Setting<>(
+        name, type, fallback, strict.range, strict.validRange, zeroMeans, description, inNsqd, end);
+  }
+
   /** Adds one or two sentences for the help. */
   Setting<T> describedAs(String words) {
-    return new Setting<>(name, type, fallback, range, validRange, zeroMeans, words, inNsqd);
+    return new Setting<>(
+        name, type, fallback, range, validRange, zeroMeans, words, inNsqd, nearest);
   }
 
   /** Restricts the value by a rule; {@code phrase} completes "must be ...". */
   Setting<T> matching(Predicate<T> rule, String phrase) {
-    return new Setting<>(name, type, fallback, rule, phrase, zeroMeans, description, inNsqd);
+    return new Setting<>(
+        name, type, fallback, rule, phrase, zeroMeans, description, inNsqd, nearest);
   }
 
   /** Marks the setting as shared with nsqd, so that it is also read from nsqd's TOML file. */
   Setting<T> asInNsqd() {
-    return new Setting<>(name, type, fallback, range, validRange, zeroMeans, description, true);
+    return new Setting<>(
+        name, type, fallback, range, validRange, zeroMeans, description, true, nearest);
   }
 
   /** Makes the default, 0, resolve to a value that depends on this machine. */
   Setting<T> zeroMeaning(Supplier<T> worked) {
-    return new Setting<>(name, type, fallback, range, validRange, worked, description, inNsqd);
+    return new Setting<>(
+        name, type, fallback, range, validRange, worked, description, inNsqd, nearest);
   }
 
   /** {@code msg-timeout} as {@code HERALD_MSG_TIMEOUT}. */

@@ -1,6 +1,5 @@
 package io.herald.config;
 
-import io.herald.protocol.text.GoDuration;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.file.Path;
@@ -44,13 +43,6 @@ final class SettingRules {
     checkLookup();
     if (settings.console().proxyGraphite() && settings.console().graphiteUrl().isEmpty()) {
       throw reject(ConsoleSettings.PROXY_GRAPHITE, "also needs --graphite-url");
-    }
-    BrokerSettings broker = settings.broker();
-    if (broker.minOutputBufferTimeout().compareTo(broker.maxOutputBufferTimeout()) > 0) {
-      throw reject(
-          BrokerSettings.MIN_OUTPUT_BUFFER_TIMEOUT,
-          "must be at most max-output-buffer-timeout, which is "
-              + GoDuration.format(broker.maxOutputBufferTimeout()));
     }
   }
 

@@ -52,6 +52,10 @@ public final class SettingsLoader {
    */
   static final List<Setting<?>> FILES = List.of(CONFIG, NSQD_CONFIG);
 
+  /** nsqd accepts these without a value, which an unset variable in a Compose file causes. */
+  private static final Set<Setting<?>> DEFAULT_IF_EMPTY =
+      Set.of(BrokerSettings.BROADCAST_ADDRESS, NodeSettings.DATA_PATH);
+
   private final Map<String, Object> valuesByName = new HashMap<>();
   private final Map<String, SettingOrigin> originsByName = new HashMap<>();
   private final List<String> warnings = new ArrayList<>();
@@ -118,15 +122,24 @@ public final class SettingsLoader {
         SettingTable.byName(given.name())
             .or(() -> UpstreamSettings.byName(given.name()))
             .orElseThrow();
-    Object value;
-    try {
-      value = setting.read(given.texts());
-    } catch (IllegalArgumentException outOfRange) {
-      throw (setting.type().equals(ValueType.SECRET) ? given.masked() : given)
-          .reject(outOfRange.getMessage());
+    if (!given.text().isEmpty() || !DEFAULT_IF_EMPTY.contains(setting)) {
+      valuesByName.putIfAbsent(setting.name(), read(setting, given));
+      originsByName.putIfAbsent(setting.name(), given.origin());
     }
-    valuesByName.putIfAbsent(setting.name(), value);
-    originsByName.putIfAbsent(setting.name(), given.origin());
+  }
+
+  private <T> T read(Setting<T> setting, GivenValue given) {
+    try {
+      return setting.read(given.texts());
+    } catch (IllegalArgumentException outOfRange) {
+      SettingException error =
+          (setting.type().equals(ValueType.SECRET) ? given.masked() : given)
+              .reject(outOfRange.getMessage());
+      String last = given.texts().get(given.texts().size() - 1);
+      T nearest = setting.nearest().apply(last).orElseThrow(() -> error);
+      warnings.add(error.getMessage() + "; using " + setting.write(nearest));
+      return nearest;
+    }
   }
 
   private void fallBack(Setting<?> setting) {

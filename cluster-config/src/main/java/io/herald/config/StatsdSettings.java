@@ -32,7 +32,7 @@ public record StatsdSettings(
 
   static final Setting<Duration> STATSD_INTERVAL =
       Setting.ofNsqd("statsd-interval", DURATION, Duration.ofSeconds(60))
-          .within(Duration.ofMillis(100), Duration.ofDays(1))
+          .clampedTo(Duration.ofMillis(100), Duration.ofDays(1))
           .describedAs("How often metrics are sent.");
 
   static final Setting<Boolean> STATSD_MEM_STATS =
@@ -41,7 +41,7 @@ public record StatsdSettings(
 
   static final Setting<Integer> STATSD_UDP_PACKET_SIZE =
       Setting.ofNsqd("statsd-udp-packet-size", COUNT, 508)
-          .within(1, UDP_BYTES_MAX)
+          .clampedTo(1, UDP_BYTES_MAX)
           .describedAs(
               "Maximum UDP packet size in bytes; a single line that exceeds it is not" + " split.");
 

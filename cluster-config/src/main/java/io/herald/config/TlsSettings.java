@@ -37,7 +37,12 @@ public record TlsSettings(
 
   static final Setting<Required> TLS_REQUIRED =
       Setting.ofNsqd(
-              "tls-required", ValueType.words(Required.class).standingAlone("true"), Required.FALSE)
+              "tls-required",
+              ValueType.words(Required.class)
+                  .spelled("(?i)1|t", "true")
+                  .spelled("(?i)0|f", "false")
+                  .standingAlone("true"),
+              Required.FALSE)
           .describedAs(
               "Reject clients without TLS: true = NSQ clients and HTTP, tcp-https = NSQ"
                   + " clients only.");
@@ -45,7 +50,7 @@ public record TlsSettings(
   static final Setting<Version> TLS_MIN_VERSION =
       Setting.ofNsqd(
               "tls-min-version",
-              ValueType.words(Version.class).emptyMeaning(Version.TLS1_2.toString()),
+              ValueType.words(Version.class).spelled("", Version.TLS1_2.toString()),
               Version.TLS1_2)
           .describedAs("Minimum accepted TLS version (nsqd's default is tls1.0).");
 

@@ -60,11 +60,12 @@ record ValueType<T>(
   /** An address to listen on, which may also be a Unix socket. */
   static final ValueType<Endpoint> ENDPOINT_OR_PATH =
       single(
-          "host:port|path",
-          "host:port with a port from 0 to 65535 (0 picks a free port), or a path"
-              + " with a slash",
-          Endpoint::parseWithPath,
-          Endpoint::toString);
+              "host:port|path",
+              "host:port with a port from 0 to 65535 (0 picks a free port), or a path"
+                  + " with a slash",
+              Endpoint::parseWithPath,
+              Endpoint::toString)
+          .spelled("", "127.0.0.1:0"); // turns nsqd's port off, but a node needs one
 
   /** An address to listen on, or empty for none. */
   static final ValueType<Optional<Endpoint>> ENDPOINT_OR_NONE =
@@ -150,12 +151,12 @@ record ValueType<T>(
     return new ValueType<>(label, form, parser, writer, repeatable, text);
   }
 
-  /** The same type for a flag whose empty value means {@code text}, as with some nsqd flags. */
-  ValueType<T> emptyMeaning(String text) {
+  /** Also accepts the texts that match a regular expression, in place of {@code text}. */
+  ValueType<T> spelled(String others, String text) {
     return new ValueType<>(
         label,
         form,
-        texts -> parser.apply(texts.stream().map(one -> one.isEmpty() ? text : one).toList()),
+        texts -> parser.apply(texts.stream().map(one -> one.matches(others) ? text : one).toList()),
         writer,
         repeatable,
         alone);
