@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -24,6 +25,13 @@ import java.util.stream.Stream;
  */
 record AllowedHosts(
     Set<String> allowed, Set<String> own, CompletableFuture<String> nameWithDomain) {
+  /**
+   * The names of Docker Compose and Kubernetes services, and others that public DNS cannot serve. A
+   * web page on the internet cannot have such a name.
+   */
+  private static final Pattern SERVICE_NAME =
+      Pattern.compile("[\\w-]+|[\\w.-]+\\.(svc|cluster\\.local|internal|localhost)");
+
   /**
    * Collects the names of a node.
    *
@@ -40,8 +48,7 @@ record AllowedHosts(
                 Optional.of(settings.cluster().advertisedAddress()))
             .flatMap(Optional::stream)
             .map(Endpoint::host);
-    Stream<String> named =
-        Stream.of("localhost", Host.name(), settings.broker().broadcastAddress());
+    Stream<String> named = Stream.of(Host.name(), settings.broker().broadcastAddress());
     return new AllowedHosts(
         lowerCase(settings.http().allowedHost().stream()),
         lowerCase(Stream.concat(bound, named)),
@@ -88,6 +95,7 @@ record AllowedHosts(
   /** Any IP address counts, such as that of a load balancer, because only names can be rebound. */
   private boolean isOwn(String host) {
     return own.contains(host)
+        || SERVICE_NAME.matcher(host).matches()
         || host.equals(nameWithDomain.getNow("").toLowerCase(Locale.ROOT))
         || NetUtil.createByteArrayFromIpAddressString(host) != null;
   }

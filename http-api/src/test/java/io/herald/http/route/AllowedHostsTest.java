@@ -42,6 +42,10 @@ class AllowedHostsTest {
         "198.51.100.1",
         "[2001:db8::6]:4171",
         "nsq.example",
+        "nsqadmin:4171",
+        "nsq_admin_1",
+        "nsqadmin.queues.svc",
+        "nsqadmin.queues.svc.cluster.local.",
         "[2001:db8::5]:443"
       })
   void acceptsTheNodesOwnNames(String host) {
@@ -69,7 +73,7 @@ class AllowedHostsTest {
         "localhost.evil.example",
         "127.0.0.1.evil.example",
         "nsq.example.evil.example:80",
-        "null"
+        "nsqadmin.svc.evil.example"
       })
   void rejectsAThirdPartyName(String host) {
     assertThat(isForeign(host)).isTrue();
