@@ -60,6 +60,7 @@
                   <!-- For pipes, for TLS between nodes, and for an archive in S3. -->
                   <excludes>
                     <exclude>*-${aws-sdk.version}.jar</exclude>
+                    <exclude>native/</exclude>
                     <exclude>bc*.jar</exclude>
                     <exclude>kafka-clients-*.jar</exclude>
                     <exclude>lz4-java-*.jar</exclude>

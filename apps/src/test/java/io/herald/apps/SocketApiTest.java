@@ -3,12 +3,15 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.config.Endpoint;
 import io.herald.config.SocketApi;
+import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FrameReader;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -17,6 +20,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -51,9 +55,28 @@ class SocketApiTest {
       whoHasSentEverythingStillGetsEveryAnswer(node);
       whatFollowsTheWishForCompressionIsNeverReadWithout(node);
       whoReadsLateGetsEveryMessageInOrder(node);
+      for (Endpoint port : List.of(node.running().tcp(), node.running().http())) {
+        anIdleConnectionGetsKeepAliveProbes(port);
+      }
     } finally {
       node.stop();
     }
+  }
+
+  /** Linux lists each socket's timer: its kind (2 is keepalive), and its time left in 10 ms. */
+  private static void anIdleConnectionGetsKeepAliveProbes(Endpoint port) throws Exception {
+    try (var idle = new Socket(port.host(), port.port())) {
+      String socket =
+          ".*:%04X \\w+:%04X 01 \\S+ 02:00000[0-5].*".formatted(port.port(), idle.getLocalPort());
+      Await.until(
+          "the node's end has a keepalive timer of at most 15 s",
+          () -> hasSocket("/proc/net/tcp", socket) || hasSocket("/proc/net/tcp6", socket));
+    }
+  }
+
+  private static boolean hasSocket(String table, String pattern) throws IOException {
+    return Files.exists(Path.of(table))
+        && Files.readAllLines(Path.of(table)).stream().anyMatch(line -> line.matches(pattern));
   }
 
   /** The node may see the end of the stream before it has set up the connection. */

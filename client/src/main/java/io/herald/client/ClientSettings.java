@@ -1,10 +1,9 @@
 package io.herald.client;
 
+import io.herald.protocol.net.HostName;
 import io.herald.protocol.text.GoDuration;
 import io.opentelemetry.api.OpenTelemetry;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
@@ -28,7 +27,7 @@ import javax.net.ssl.SSLContext;
  */
 public final class ClientSettings {
   private static final Map<String, Setting<?>> ALL = new LinkedHashMap<>();
-  private static final String HOST = hostName();
+  private static final String HOST = HostName.get();
 
   /** Timeout for opening a TCP connection. */
   public static final Setting<Duration> DIAL_TIMEOUT = duration("dial_timeout", "1s", "1ms", "1h");
@@ -491,13 +490,5 @@ public final class ClientSettings {
           throw new IllegalArgumentException();
         },
         value -> true);
-  }
-
-  private static String hostName() {
-    try {
-      return InetAddress.getLocalHost().getHostName();
-    } catch (UnknownHostException e) {
-      return "localhost"; // the hostname does not resolve; it is only displayed
-    }
   }
 }

@@ -11,6 +11,7 @@ import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.frame.FrameType;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.ServerAddress;
+import io.herald.protocol.net.Dialer;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.Printable;
 import java.io.EOFException;
@@ -124,10 +125,13 @@ final class Connection implements AutoCloseable {
   private volatile long writingSince;
   private volatile IOException failure;
 
-  private Connection(String address, ClientSettings settings) {
+  private Connection(String address, ClientSettings settings) throws IOException {
     this.address = address;
     this.settings = settings;
-    this.socket = new Socket();
+    InetSocketAddress broker = parsed(address);
+    this.socket =
+        Dialer.connect(
+            broker.getHostString(), broker.getPort(), settings.millis(DIAL_TIMEOUT), any -> {});
   }
 
   /**
@@ -181,7 +185,6 @@ final class Connection implements AutoCloseable {
 
   private void handshake() throws IOException {
     socket.setTcpNoDelay(true);
-    socket.connect(resolved(address), settings.millis(DIAL_TIMEOUT));
     socket.setSoTimeout(settings.millis(READ_TIMEOUT));
     in = socket.getInputStream();
     out = socket.getOutputStream();
@@ -240,7 +243,7 @@ final class Connection implements AutoCloseable {
 
   private void encrypt(JsonNode granted) throws IOException {
     if (granted.path("tls_v1").asBoolean()) {
-      Socket encrypted = TlsFiles.encrypt(socket, resolved(address), settings);
+      Socket encrypted = TlsFiles.encrypt(socket, parsed(address), settings);
       in = encrypted.getInputStream();
       out = encrypted.getOutputStream();
       expectOk("TLS");
@@ -655,19 +658,10 @@ final class Connection implements AutoCloseable {
     wakeReader();
   }
 
-  /**
-   * Resolves the host. The result is not cached, because the address may change while the client
-   * runs.
-   */
-  private static InetSocketAddress resolved(String address) throws IOException {
+  private static InetSocketAddress parsed(String address) {
     int colon = address.lastIndexOf(':');
     String host = address.substring(0, colon).replaceAll("[\\[\\]]", "");
-    InetSocketAddress resolved =
-        new InetSocketAddress(host, Integer.parseInt(address.substring(colon + 1)));
-    if (resolved.isUnresolved()) {
-      throw new IOException("unknown host " + host);
-    }
-    return resolved;
+    return InetSocketAddress.createUnresolved(host, Integer.parseInt(address.substring(colon + 1)));
   }
 
   /**

@@ -2,11 +2,13 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.AUTH_SECRET;
 import static io.herald.client.ClientSettings.LOOKUPD_POLL_TIMEOUT;
+import static io.herald.client.ClientSettings.TLS_INSECURE_SKIP_VERIFY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.herald.protocol.http.UrlDialer;
 import io.herald.protocol.name.ServerAddress;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Printable;
@@ -15,6 +17,7 @@ import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.net.URL;
 import java.net.UnknownHostException;
 import java.util.HashSet;
 import java.util.Map;
@@ -25,6 +28,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSocketFactory;
 
 /**
  * Queries one nsqlookupd or Herald node for topics and brokers, using the nsqlookupd HTTP API. The
@@ -157,9 +161,8 @@ public final class Lookup {
    * @throws BrokerRejectedException if the change is invalid or not permitted
    */
   boolean change(String subject, String query, byte[] body) throws IOException {
-    HttpURLConnection http = request("POST", query);
-    http.setDoOutput(true);
-    int status = status(http, body);
+    HttpURLConnection http = send("POST", query, Optional.of(body));
+    int status = http.getResponseCode();
     if (status / 100 == 2) {
       http.getInputStream().close();
       return true;
@@ -179,8 +182,8 @@ public final class Lookup {
 
   /** Returns a connection with a 200 response; empty if the topic does not exist. */
   Optional<HttpURLConnection> open(String method, String query) throws IOException {
-    HttpURLConnection http = request(method, query);
-    int status = status(http, new byte[0]);
+    HttpURLConnection http = send(method, query, Optional.empty());
+    int status = http.getResponseCode();
     if (status != HttpURLConnection.HTTP_OK) {
       String reason = reason(http); // reading the body releases the connection
       boolean isNotFound = status == HttpURLConnection.HTTP_NOT_FOUND;
@@ -193,10 +196,10 @@ public final class Lookup {
     return Optional.of(http);
   }
 
-  private HttpURLConnection request(String method, String query) throws IOException {
-    HttpURLConnection http = (HttpURLConnection) address.resolve(query).toURL().openConnection();
-    if (http instanceof HttpsURLConnection https) {
-      TlsFiles.secure(https, settings);
+  private HttpURLConnection request(HttpURLConnection http, String method, Optional<byte[]> body)
+      throws IOException {
+    if (http instanceof HttpsURLConnection https && settings.value(TLS_INSECURE_SKIP_VERIFY)) {
+      https.setHostnameVerifier((host, session) -> true);
     }
     http.setRequestMethod(method);
     http.setConnectTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
@@ -205,6 +208,11 @@ public final class Lookup {
     if (!settings.value(AUTH_SECRET).isEmpty()) {
       http.setRequestProperty("Authorization", "Bearer " + settings.value(AUTH_SECRET));
     }
+    http.setDoOutput(body.isPresent());
+    if (body.isPresent() && body.get().length > 0) {
+      http.getOutputStream().write(body.get());
+    }
+    var unused = http.getResponseCode();
     return http;
   }
 
@@ -218,18 +226,19 @@ public final class Lookup {
   }
 
   /**
-   * Returns the HTTP status. On failure, replaces the JDK's unhelpful error message, which is just
-   * a hostname or a socket state.
+   * Sends a request and awaits the status. On failure, replaces the JDK's unhelpful error message,
+   * which is just a hostname or a socket state.
    */
-  private static int status(HttpURLConnection http, byte[] body) throws IOException {
+  private HttpURLConnection send(String method, String query, Optional<byte[]> body)
+      throws IOException {
+    URL url = address.resolve(query).toURL();
+    boolean isSecure = url.getProtocol().equals("https");
+    SSLSocketFactory tls = isSecure ? TlsFiles.sockets(settings) : null;
     IOException reason = null;
     try {
-      if (body.length > 0) {
-        http.getOutputStream().write(body);
-      }
-      int status = http.getResponseCode();
-      if (status >= 0) {
-        return status;
+      HttpURLConnection http = UrlDialer.exchange(url, tls, each -> request(each, method, body));
+      if (http.getResponseCode() >= 0) {
+        return http;
       }
     } catch (UnknownHostException e) {
       throw new IOException("unknown host", e);
@@ -240,7 +249,7 @@ public final class Lookup {
       }
     }
     throw new IOException(
-        http instanceof HttpsURLConnection
+        isSecure
             ? "it closed the connection; it may require a client certificate (tls-cert, tls-key)"
             : "it did not send an HTTP response; check the port, and whether it needs https://",
         reason);

@@ -30,7 +30,6 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -38,6 +37,7 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
@@ -80,12 +80,9 @@ public final class TlsFiles {
     return encrypted;
   }
 
-  /** Makes an HTTPS request use the same certificates. */
-  static void secure(HttpsURLConnection http, ClientSettings settings) throws IOException {
-    http.setSSLSocketFactory(wanted(settings).getSocketFactory());
-    if (settings.value(TLS_INSECURE_SKIP_VERIFY)) {
-      http.setHostnameVerifier((host, session) -> true);
-    }
+  /** The sockets for HTTPS requests, which use the same certificates. */
+  static SSLSocketFactory sockets(ClientSettings settings) throws IOException {
+    return wanted(settings).getSocketFactory();
   }
 
   private static SSLContext wanted(ClientSettings settings) throws IOException {

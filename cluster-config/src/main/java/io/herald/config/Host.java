@@ -1,32 +1,22 @@
 package io.herald.config;
 
-import java.io.IOException;
+import io.herald.protocol.net.HostName;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.zip.CRC32;
 
 /** Facts about this machine from which defaults are derived. */
 public final class Host {
-  private static final Path KERNEL_NAME = Path.of("/proc/sys/kernel/hostname");
   private static final int NODE_IDS = 1024;
 
   private Host() {}
 
-  /** The host name. Queries the kernel first, because the resolver can be slow or missing. */
+  /** The host name, which need not resolve. */
   public static String name() {
-    try {
-      if (Files.isReadable(KERNEL_NAME)) {
-        return Files.readString(KERNEL_NAME).strip();
-      }
-      return InetAddress.getLocalHost().getHostName();
-    } catch (IOException nameless) {
-      return "localhost";
-    }
+    return HostName.get();
   }
 
   /** The fully qualified host name, if it can be resolved. This can take seconds. */

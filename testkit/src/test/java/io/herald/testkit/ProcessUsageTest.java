@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
+@EnabledOnOs(OS.LINUX)
 class ProcessUsageTest {
   private final ProcessUsage usage = new ProcessUsage(ProcessHandle.current().pid());
 

@@ -15,6 +15,8 @@ import akka.http.javadsl.model.ws.BinaryMessage;
 import akka.http.javadsl.model.ws.Message;
 import akka.http.javadsl.model.ws.TextMessage;
 import akka.http.javadsl.model.ws.WebSocketUpgrade;
+import akka.http.javadsl.settings.ServerSettings;
+import akka.io.Inet;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
@@ -22,10 +24,13 @@ import akka.util.ByteString;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.akka.NsqStreams;
+import io.herald.protocol.net.KeepAlive;
 import io.herald.protocol.text.GoDuration;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.source.BrokerOptions;
+import java.io.IOException;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -120,6 +125,8 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
       ServerBinding server =
           Http.get(system)
               .newServerAt(host, address.port())
+              .withSettings(
+                  ServerSettings.create(system).withSocketOptions(List.of(new KeepAliveOption())))
               .bindSync(this::answer)
               .toCompletableFuture()
               .join();
@@ -223,6 +230,17 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
           StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body)).toString());
     } catch (CharacterCodingException e) {
       return BinaryMessage.create(ByteString.fromArrayUnsafe(body));
+    }
+  }
+
+  private static final class KeepAliveOption extends Inet.AbstractSocketOption {
+    @Override
+    public void afterConnect(Socket socket) {
+      try {
+        KeepAlive.enable(socket);
+      } catch (IOException closed) {
+        // The next read reports it.
+      }
     }
   }
 }

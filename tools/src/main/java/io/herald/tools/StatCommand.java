@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
+import io.herald.protocol.http.UrlDialer;
 import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.io.InputStream;
@@ -229,15 +230,19 @@ final class StatCommand extends Tool {
     String query =
         "/stats?format=json&topic=%s&channel=%s&include_clients=false&local=%s"
             .formatted(URLEncoder.encode(topic, UTF_8), URLEncoder.encode(channel, UTF_8), isLocal);
-    HttpURLConnection http =
-        (HttpURLConnection) URI.create("http://" + broker + query).toURL().openConnection();
+    try {
+      return UrlDialer.exchange(URI.create("http://" + broker + query).toURL(), null, this::read);
+    } catch (IOException e) {
+      throw failure(broker, e);
+    }
+  }
+
+  private JsonNode read(HttpURLConnection http) throws IOException {
     http.setConnectTimeout((int) connectTimeout.toMillis());
     http.setReadTimeout((int) requestTimeout.toMillis());
     token().ifPresent(token -> http.setRequestProperty("Authorization", "Bearer " + token));
     try (InputStream answer = http.getInputStream()) {
       return JSON.readTree(answer);
-    } catch (IOException e) {
-      throw failure(broker, e);
     }
   }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.TlsFiles;
 import io.herald.http.response.HeraldJson;
+import io.herald.protocol.http.UrlDialer;
 import io.herald.protocol.message.MessageId;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.ServerOptions.Server;
@@ -22,7 +23,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
-import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 
@@ -253,26 +253,11 @@ final class NodeClient {
   private HttpURLConnection connect(RequestTarget target, String method, Duration timeout)
       throws IOException {
     for (int tried = 1; ; tried++) {
-      HttpURLConnection request = (HttpURLConnection) new URL(url() + target).openConnection();
-      if (request instanceof HttpsURLConnection secure) {
-        secure.setSSLSocketFactory(tls.orElseThrow().getSocketFactory());
-      }
-      request.setRequestMethod(method);
-      request.setConnectTimeout((int) TIMEOUT.toMillis());
-      request.setReadTimeout((int) timeout.toMillis());
-      request.setInstanceFollowRedirects(false);
-      token.ifPresent(secret -> request.setRequestProperty("Authorization", "Bearer " + secret));
-      if (method.equals("POST")) {
-        request.setRequestProperty("Content-Type", "application/octet-stream");
-        request.setDoOutput(true);
-      }
       try {
-        request.connect();
-        hasConnected = true;
-        if (method.equals("GET")) { // the connection may be a reused one to a node that has died
-          var unused = request.getResponseCode();
-        }
-        return request;
+        return UrlDialer.exchange(
+            new URL(url() + target),
+            tls.map(SSLContext::getSocketFactory).orElse(null),
+            request -> connect(request, method, timeout));
       } catch (IOException unreachable) {
         if (tried == nodes.size()) {
           throw unreachable;
@@ -280,6 +265,25 @@ final class NodeClient {
         current = (current + 1) % nodes.size();
       }
     }
+  }
+
+  private HttpURLConnection connect(HttpURLConnection request, String method, Duration timeout)
+      throws IOException {
+    request.setRequestMethod(method);
+    request.setConnectTimeout((int) TIMEOUT.toMillis());
+    request.setReadTimeout((int) timeout.toMillis());
+    request.setInstanceFollowRedirects(false);
+    token.ifPresent(secret -> request.setRequestProperty("Authorization", "Bearer " + secret));
+    if (method.equals("POST")) {
+      request.setRequestProperty("Content-Type", "application/octet-stream");
+      request.setDoOutput(true);
+    }
+    request.connect();
+    hasConnected = true;
+    if (method.equals("GET")) { // the connection may be a reused one to a node that has died
+      var unused = request.getResponseCode();
+    }
+    return request;
   }
 
   private static byte[] answer(InputStream body) throws IOException {

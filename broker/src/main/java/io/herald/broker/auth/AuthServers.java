@@ -9,6 +9,7 @@ import io.herald.broker.tls.ClientTls;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.AuthSettings;
 import io.herald.protocol.http.BoundedBody;
+import io.herald.protocol.http.HttpDialer;
 import io.herald.protocol.http.HttpUrl;
 import io.herald.protocol.retry.LogLimit;
 import io.herald.protocol.text.Printable;
@@ -177,7 +178,7 @@ public final class AuthServers implements AutoCloseable {
       throws AuthFailure {
     try {
       HttpRequest request = server.request(settings.authHttpRequestMethod(), query);
-      return http.sendAsync(request, AuthServers::body);
+      return HttpDialer.send(http, request, AuthServers::body);
     } catch (IllegalArgumentException refused) {
       throw new AuthFailure("the HTTP client rejected the URL"); // the cause may contain the URL
     }

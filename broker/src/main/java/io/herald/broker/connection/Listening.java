@@ -2,6 +2,7 @@ package io.herald.broker.connection;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.net.KeepAlive;
 import io.herald.protocol.retry.LogLimit;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -11,6 +12,10 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.socket.nio.NioChannelOption;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.channel.uring.IoUringChannelOption;
+import io.netty.channel.uring.IoUringSocketChannel;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -25,6 +30,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import jdk.net.ExtendedSocketOptions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +38,11 @@ import org.slf4j.LoggerFactory;
 public final class Listening {
   private static final int FILE_TYPE = 0170000; // stat.h: S_IFMT
   private static final int SOCKET = 0140000; // S_IFSOCK
+
+  private static final ChannelOption<Integer> NIO_KEEP_IDLE =
+      NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE);
+  private static final ChannelOption<Integer> NIO_KEEP_INTERVAL =
+      NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL);
 
   private Listening() {}
 
@@ -58,6 +69,7 @@ public final class Listening {
             new ChannelInitializer<Channel>() {
               @Override
               protected void initChannel(Channel socket) {
+                setKeepAliveTimes(socket);
                 accept.accept(socket);
               }
             });
@@ -71,6 +83,7 @@ public final class Listening {
       server
           .option(ChannelOption.SO_REUSEADDR, true)
           .childOption(ChannelOption.TCP_NODELAY, true)
+          .childOption(ChannelOption.SO_KEEPALIVE, true)
           .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     }
     CompletableFuture<Channel> bound = new CompletableFuture<>();
@@ -85,6 +98,17 @@ public final class Listening {
           }
         });
     return bound;
+  }
+
+  /** Each socket API has its own options. Unix sockets have none. */
+  private static void setKeepAliveTimes(Channel socket) {
+    if (socket instanceof NioSocketChannel) {
+      socket.config().setOption(NIO_KEEP_IDLE, KeepAlive.SECONDS);
+      socket.config().setOption(NIO_KEEP_INTERVAL, KeepAlive.SECONDS);
+    } else if (socket instanceof IoUringSocketChannel) {
+      socket.config().setOption(IoUringChannelOption.TCP_KEEPIDLE, KeepAlive.SECONDS);
+      socket.config().setOption(IoUringChannelOption.TCP_KEEPINTVL, KeepAlive.SECONDS);
+    }
   }
 
   /** The port of a listening channel, even if port 0 was requested; -1 for a Unix socket. */

@@ -6,8 +6,10 @@ import static io.herald.broker.auth.AuthServersTest.failure;
 import static io.herald.broker.auth.AuthServersTest.query;
 import static io.herald.broker.auth.TestAuthServer.ANYTHING;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.broker.tls.KeyMaterial;
+import io.herald.testkit.Loopback;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import java.nio.file.Path;
@@ -66,6 +68,7 @@ class AuthOverTlsTest {
 
   @Test
   void aCertificateForAnotherHostIsRejected() {
+    assumeTrue(Loopback.HAS_MORE_ADDRESSES, "only 127.0.0.1 is local");
     try (AuthServers servers =
         asking(trustingOurs, "https://127.0.0.2:" + server.port() + "/auth")) {
       assertThat(failure(servers.query(query("s")))).startsWith("TLS failed: ");

@@ -170,7 +170,7 @@ final class ListingQuery {
       Endpoint server, String target, int bytesMax) {
     String url = server.url("http") + target + "topic=" + topic.value().replace("#", "%23");
     return completedFuture(url)
-        .thenComposeAsync(known -> send(known, bytesMax), blocking) // may do a DNS lookup
+        .thenComposeAsync(known -> send(known, bytesMax), blocking) // may create the HTTP client
         .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 

@@ -1,7 +1,10 @@
 package io.herald.lookup.announce;
 
 import akka.Done;
+import akka.NotUsed;
+import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -27,8 +30,11 @@ import io.herald.config.Endpoint;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ServerAddress;
+import io.herald.protocol.net.Dialer;
 import io.herald.protocol.text.GoDuration;
 import io.herald.protocol.text.UntrustedJson;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -36,6 +42,8 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
@@ -171,8 +179,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
             .map(frame -> new Replied(number, frame.drop(Integer.BYTES).utf8String()))
             .toMat(Sink.foreach(getContext().getSelf()::tell), Keep.right());
     Pair<CompletionStage<Done>, BoundedSourceQueue<ByteString>> running =
-        Tcp.get(getContext().getSystem())
-            .outgoingConnection(address.host(), address.port())
+        Flow.completionStageFlow(dial())
             .joinMat(
                 Flow.fromSinkAndSourceCoupledMat(
                     replies, Source.<ByteString>queue(1).via(end.flow()), Pair::create),
@@ -183,6 +190,25 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
     commands = running.second();
     timers.startTimerWithFixedDelay(Tick.PING, timing.pingInterval());
     send(identify(), List.of(IDENTIFY));
+  }
+
+  /** Each retry uses the next address of the host. */
+  private CompletionStage<Flow<ByteString, ByteString, NotUsed>> dial() {
+    ActorSystem<?> system = getContext().getSystem();
+    int attempt = retries;
+    return CompletableFuture.supplyAsync(
+        () -> {
+          try {
+            List<InetSocketAddress> all = Dialer.addresses(address.host(), address.port());
+            InetSocketAddress next = all.get(attempt % all.size());
+            return Tcp.get(system)
+                .outgoingConnection(next.getAddress().getHostAddress(), next.getPort())
+                .mapMaterializedValue(connection -> NotUsed.getInstance());
+          } catch (UnknownHostException unknown) {
+            throw new CompletionException(unknown);
+          }
+        },
+        system.dispatchers().lookup(DispatcherSelector.blocking()));
   }
 
   private ByteString identify() {
@@ -291,7 +317,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
       return "the connection was closed";
     }
     return String.valueOf(failure.getMessage())
-        .replaceFirst(".*UnknownHostException: .*", "unknown host")
+        .replaceFirst("(.*UnknownHostException: |unknown host ).*", "unknown host")
         .replaceFirst(".*because of java[.\\w]*: ", "");
   }
 }

@@ -3,6 +3,7 @@ package io.herald.lookup.tcp;
 import akka.Done;
 import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
+import akka.io.Inet;
 import akka.stream.ActorAttributes;
 import akka.stream.Attributes;
 import akka.stream.KillSwitches;
@@ -20,8 +21,11 @@ import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.lookup.registry.LookupRegistry;
+import io.herald.protocol.net.KeepAlive;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -93,7 +97,7 @@ public final class LookupListener {
   private CompletionStage<Bound> bind(String host, int port) {
     boolean halfClose = true; // a peer that has closed its output still reads replies
     return Tcp.get(system)
-        .bind(host, port, BACKLOG, List.of(), halfClose, Optional.empty())
+        .bind(host, port, BACKLOG, List.of(new KeepAliveOption()), halfClose, Optional.empty())
         .toMat(Sink.foreach(this::accept), Keep.left())
         .withAttributes(DISPATCHER)
         .run(system)
@@ -187,5 +191,16 @@ public final class LookupListener {
         new Limits(
             (int) Math.min(4096, ClientMemory.ofThisProcess().bytesMax() / CHUNK_BYTES),
             Duration.ofMinutes(10));
+  }
+
+  private static final class KeepAliveOption extends Inet.AbstractSocketOption {
+    @Override
+    public void afterConnect(Socket socket) {
+      try {
+        KeepAlive.enable(socket);
+      } catch (IOException closed) {
+        // The next read reports it.
+      }
+    }
   }
 }

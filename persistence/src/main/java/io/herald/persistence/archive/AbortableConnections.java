@@ -1,20 +1,24 @@
 package io.herald.persistence.archive;
 
+import io.herald.protocol.http.UrlDialer;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLSocketFactory;
+import software.amazon.awssdk.http.ExecutableHttpRequest;
+import software.amazon.awssdk.http.HttpExecuteRequest;
+import software.amazon.awssdk.http.HttpExecuteResponse;
+import software.amazon.awssdk.http.SdkHttpClient;
+import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 
 /**
  * Opens HTTP connections that are closed when their call to {@link Workers} times out. A socket has
  * no write timeout, so a stalled upload would otherwise hold its thread forever.
  */
-final class AbortableConnections {
+final class AbortableConnections implements SdkHttpClient {
   private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
 
   /** One instance, because the JDK reuses a connection only with the same factory. */
@@ -31,19 +35,39 @@ final class AbortableConnections {
     this.tls = new WithoutLinger(tls);
   }
 
-  HttpURLConnection open(URI uri) {
-    try {
-      var connection = (HttpURLConnection) uri.toURL().openConnection();
-      connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
-      connection.setReadTimeout((int) timeout.toMillis());
-      if (connection instanceof HttpsURLConnection secure) {
-        secure.setSSLSocketFactory(tls);
+  @Override
+  public ExecutableHttpRequest prepareRequest(HttpExecuteRequest request) {
+    return new ExecutableHttpRequest() {
+      @Override
+      public HttpExecuteResponse call() throws IOException {
+        return exchange(
+            request.httpRequest().getUri(),
+            connection ->
+                UrlConnectionHttpClient.create(uri -> connection).prepareRequest(request).call());
       }
-      Workers.onTimeout(connection::disconnect);
-      return connection;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+
+      @Override
+      public void abort() {
+        // Only the SDK's own timeouts call this, and none is set.
+      }
+    };
+  }
+
+  <T> T exchange(URI uri, UrlDialer.Exchange<T> exchange) throws IOException {
+    return UrlDialer.exchange(
+        uri.toURL(),
+        tls,
+        connection -> {
+          connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
+          connection.setReadTimeout((int) timeout.toMillis());
+          Workers.onTimeout(connection::disconnect);
+          return exchange.run(connection);
+        });
+  }
+
+  @Override
+  public void close() {
+    // The JDK keeps the idle connections.
   }
 
   /** Without SO_LINGER, closing a TLS socket waits for a blocked write instead of ending it. */

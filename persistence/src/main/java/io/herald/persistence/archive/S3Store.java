@@ -25,7 +25,6 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.http.ExecutableHttpRequest;
 import software.amazon.awssdk.http.HttpExecuteRequest;
 import software.amazon.awssdk.http.SdkHttpClient;
-import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.regions.providers.AwsProfileRegionProvider;
 import software.amazon.awssdk.regions.providers.AwsRegionProviderChain;
@@ -76,10 +75,9 @@ final class S3Store implements ObjectStore {
   /** Built on first use, because finding the region can block or fail. */
   private synchronized S3Client client() throws IOException {
     if (client == null) {
-      SdkHttpClient http = UrlConnectionHttpClient.create(new AbortableConnections(timeout)::open);
       S3ClientBuilder builder =
           S3Client.builder()
-              .httpClient(new Throttled(http))
+              .httpClient(new Throttled(new AbortableConnections(timeout)))
               .serviceConfiguration(
                   s3 -> s3.chunkedEncodingEnabled(settings.archiveChunkedEncoding()))
               // Otherwise, the SDK adds a trailing checksum, which needs chunked encoding.

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.file.FileSupport;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -152,7 +153,7 @@ public final class Checkpoint implements AutoCloseable {
     }
     Files.createDirectories(links);
     Path link = links.resolve(Long.toString(linkCount++));
-    Files.createLink(link, file);
+    FileSupport.link(link, file);
     return new Part(
         link, store.dataDirectory().path().relativize(file).toString(), bytes, beforeCopy);
   }

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.file.FileSupport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -196,7 +197,7 @@ public final class DataDirectory implements AutoCloseable {
             path.toString(), null, "not a data directory: there is no file named " + LOCK);
       }
       FileChannel channel = FileChannel.open(path.resolve(LOCK), StandardOpenOption.READ);
-      FileLock lock = channel.tryLock(0, Long.MAX_VALUE, true);
+      FileLock lock = FileSupport.tryLock(channel, path.resolve(LOCK), true);
       return new DataDirectory(path, channel, obtained(path, channel, lock))
           .hold(DataDirectory::checkUsable);
     }
@@ -235,7 +236,8 @@ public final class DataDirectory implements AutoCloseable {
             StandardOpenOption.CREATE,
             StandardOpenOption.READ,
             StandardOpenOption.WRITE);
-    FileLock lock = obtained(path, channel, channel.tryLock());
+    FileLock lock =
+        obtained(path, channel, FileSupport.tryLock(channel, path.resolve(LOCK), false));
     channel.truncate(0);
     channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
     return new DataDirectory(path, channel, lock);

@@ -28,9 +28,9 @@ final class FrameCodec {
     } catch (LinkageError e) {
       String reason = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
       return Optional.of(
-          "cannot load the zstd library (%s); it needs a writable directory that allows execution,"
+          "cannot load the zstd library (%s); without the herald script, it needs a writable directory that allows execution,"
                   .formatted(reason)
-              + " such as HERALD_JAVA_OPTS=-DZstdTempFolder=/var/lib/herald");
+              + " such as -DZstdTempFolder=/var/lib/herald");
     }
   }
 

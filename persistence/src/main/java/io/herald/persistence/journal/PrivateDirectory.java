@@ -1,14 +1,13 @@
 package io.herald.persistence.journal;
 
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.file.FileSupport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Comparator;
@@ -55,9 +54,7 @@ public final class PrivateDirectory {
 
   /** Fsyncs a directory. */
   public static void sync(Path directory) throws IOException {
-    try (FileChannel names = FileChannel.open(directory, StandardOpenOption.READ)) {
-      names.force(true);
-    }
+    FileSupport.syncDirectory(directory);
   }
 
   /**

@@ -7,6 +7,7 @@ import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.file.FileSupport;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -267,10 +268,10 @@ interface Storage {
     }
 
     private static ChannelFile channel(Path path, OpenOption... options) throws IOException {
-      return new ChannelFile(FileChannel.open(path, options));
+      return new ChannelFile(FileChannel.open(path, options), path);
     }
 
-    private record ChannelFile(FileChannel channel) implements File {
+    private record ChannelFile(FileChannel channel, Path path) implements File {
       @Override
       public int read(ByteBuffer target, long position) throws IOException {
         return channel.read(target, position);
@@ -283,7 +284,7 @@ interface Storage {
 
       @Override
       public void force() throws IOException {
-        channel.force(false);
+        FileSupport.sync(channel, path);
       }
 
       @Override

@@ -12,7 +12,6 @@ import io.herald.testkit.Await;
 import io.herald.testkit.S3Server;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
-import io.herald.testkit.tls.TestIdentity;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -20,13 +19,10 @@ import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.URI;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Tag;
@@ -88,7 +84,7 @@ class StalledServerTest {
     TestCertificates authority = TestCertificates.create("ca");
     var connections =
         new AbortableConnections(SOCKET_TIMEOUT, authority.clientContext().getSocketFactory());
-    SSLContext tls = serverContext(authority.issue("s3", KeyKind.EC_P256));
+    SSLContext tls = authority.issue("s3", KeyKind.EC_P256).serverContext();
     try (ServerSocket server = tls.getServerSocketFactory().createServerSocket(0, 50, LOOPBACK)) {
       CompletableFuture<SSLSocket> accepted =
           new Workers("server", 1, SOCKET_TIMEOUT)
@@ -100,7 +96,8 @@ class StalledServerTest {
                   });
       // Connected outside the call, so that a slow handshake cannot use up the timeout.
       HttpURLConnection upload =
-          connections.open(URI.create("https://localhost:" + server.getLocalPort()));
+          connections.exchange(
+              URI.create("https://localhost:" + server.getLocalPort()), any -> any);
       upload.setDoOutput(true);
       upload.setFixedLengthStreamingMode(1L << 40);
       OutputStream body = upload.getOutputStream();
@@ -119,18 +116,6 @@ class StalledServerTest {
       body.write(bytes);
       Workers.progress();
     }
-  }
-
-  private static SSLContext serverContext(TestIdentity identity) throws Exception {
-    KeyStore keys = KeyStore.getInstance(KeyStore.getDefaultType());
-    keys.load(null, null);
-    keys.setKeyEntry(
-        "s3", identity.privateKey(), new char[0], identity.chain().toArray(Certificate[]::new));
-    var managers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-    managers.init(keys, new char[0]);
-    SSLContext context = SSLContext.getInstance("TLS");
-    context.init(managers.getKeyManagers(), null, null);
-    return context;
   }
 
   @Test

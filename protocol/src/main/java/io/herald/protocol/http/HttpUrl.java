@@ -6,9 +6,9 @@ import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
-import java.net.UnknownHostException;
 import java.net.http.HttpRequest;
 import java.util.Base64;
+import java.util.HexFormat;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -22,8 +22,12 @@ public final class HttpUrl {
   private static final Pattern AUTHORITY =
       Pattern.compile("(?<user>[^@]*@)?(?<host>[\\w.-]+)(?<port>:\\d*)?");
 
-  /** A placeholder host name that never resolves (RFC 2606). */
-  private static final String NOWHERE = "host.invalid";
+  /**
+   * Stands in for a name that the JDK rejects, and contains it in hexadecimal. It never resolves
+   * (RFC 2606); {@link HttpDialer} replaces it with an address.
+   */
+  private static final Pattern PLACEHOLDER =
+      Pattern.compile("((?:\\p{XDigit}{2})+)\\.herald\\.invalid");
 
   private static final String NO_URL = "is not a URL such as http://host:port";
 
@@ -70,9 +74,11 @@ public final class HttpUrl {
           "has a host name that Java cannot use with https because it contains _ or"
               + " its last part starts with a digit; use a different host name");
     }
-    String authority = server.replaceFirst("${user}" + NOWHERE + "${port}");
+    String host = server.group("host");
+    String placeholder = HexFormat.of().formatHex(host.getBytes(UTF_8)) + ".herald.invalid";
+    String authority = server.replaceFirst("${user}" + placeholder + "${port}");
     URI plain = new URI(uri.toString().replace("//" + uri.getRawAuthority(), "//" + authority));
-    return new HttpUrl(plain, server.group("host"));
+    return new HttpUrl(plain, host);
   }
 
   /** Starts building a request to a URL, like {@link #request()}. */
@@ -85,16 +91,9 @@ public final class HttpUrl {
     return host + (uri.getPort() < 0 ? "" : ":" + uri.getPort());
   }
 
-  /**
-   * Starts building a request with the URL's credentials. A hostname that the JDK rejects is
-   * resolved on the caller's thread.
-   */
+  /** Starts building a request with the URL's credentials, for {@link HttpDialer} to send. */
   public HttpRequest.Builder request() {
-    HttpRequest.Builder request =
-        HttpRequest.newBuilder(host.equals(uri.getHost()) ? uri : found());
-    if (!host.equals(uri.getHost())) {
-      nameHost(request);
-    }
+    HttpRequest.Builder request = HttpRequest.newBuilder(uri);
     if (uri.getUserInfo() != null) {
       byte[] credentials = uri.getUserInfo().getBytes(UTF_8);
       request.header("Authorization", "Basic " + Base64.getEncoder().encodeToString(credentials));
@@ -102,28 +101,34 @@ public final class HttpUrl {
     return request;
   }
 
-  /**
-   * The URL with the host's address in place of its name. If the name cannot be resolved, the
-   * request fails like any other.
-   */
-  private URI found() {
-    try {
-      InetAddress address = InetAddress.getByName(host);
-      String text = address.getHostAddress();
-      return URI.create(
-          uri.toString()
-              .replaceFirst(NOWHERE, address instanceof Inet6Address ? "[" + text + "]" : text));
-    } catch (UnknownHostException unknown) {
-      return uri;
-    }
+  static boolean hasPlaceholder(URI uri) {
+    return PLACEHOLDER.matcher(uri.getHost()).matches();
   }
 
-  /** Sends the original hostname, because the server may use virtual hosts. */
-  private void nameHost(HttpRequest.Builder request) {
-    try {
-      request.setHeader("Host", server());
-    } catch (IllegalArgumentException restricted) {
-      // the JDK allows this only if enabled at startup, which Herald does
+  /** The real host of a request's URL. */
+  static String host(URI uri) {
+    Matcher placeholder = PLACEHOLDER.matcher(uri.getHost());
+    return placeholder.matches()
+        ? new String(HexFormat.of().parseHex(placeholder.group(1)), UTF_8)
+        : uri.getHost();
+  }
+
+  /** A copy of a request with an address in place of its host name. */
+  static HttpRequest sentTo(InetAddress address, HttpRequest request) {
+    URI uri = request.uri();
+    String text = address.getHostAddress();
+    String port = uri.getPort() < 0 ? "" : ":" + uri.getPort();
+    String server = (address instanceof Inet6Address ? "[" + text + "]" : text) + port;
+    String url = uri.toString().replaceFirst("//[^/?#]*", Matcher.quoteReplacement("//" + server));
+    HttpRequest.Builder copy =
+        HttpRequest.newBuilder(request, (name, value) -> true).uri(URI.create(url));
+    if (request.headers().firstValue("Host").isEmpty()) {
+      try {
+        copy.setHeader("Host", host(uri) + port); // the server may use virtual hosts
+      } catch (IllegalArgumentException restricted) {
+        // the JDK allows this only if enabled at startup, which Herald does
+      }
     }
+    return copy.build();
   }
 }

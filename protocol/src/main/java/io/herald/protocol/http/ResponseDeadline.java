@@ -30,19 +30,6 @@ public final class ResponseDeadline {
   public static <T> CompletableFuture<HttpResponse<T>> to(
       HttpClient client, HttpRequest request, HttpResponse.BodyHandler<T> body) {
     Duration limit = request.timeout().orElseThrow().plus(GRACE);
-    CompletableFuture<HttpResponse<T>> answer = client.sendAsync(request, body);
-    // After malformed headers, the JDK fails the future but leaves the connection open. Only a
-    // derived future that is still incomplete can then cancel the exchange.
-    CompletableFuture<Void> exchange = answer.newIncompleteFuture();
-    CompletableFuture<HttpResponse<T>> result =
-        answer.copy().orTimeout(limit.toNanos(), TimeUnit.NANOSECONDS);
-    var unused =
-        result.whenComplete(
-            (done, failure) -> {
-              if (failure != null) {
-                exchange.cancel(true); // closes the connection
-              }
-            });
-    return result;
+    return HttpDialer.send(client, request, body).orTimeout(limit.toNanos(), TimeUnit.NANOSECONDS);
   }
 }

@@ -63,11 +63,7 @@ class HttpUrlTest {
     server.start();
     try {
       String url = "http://ann:b%20c@127.1:" + server.getAddress().getPort() + "/a%2Fb?c=%23";
-      assertThat(
-              HttpClient.newHttpClient()
-                  .send(HttpUrl.request(url).build(), BodyHandlers.ofString())
-                  .body())
-          .isEqualTo("/a%2Fb?c=%23 [Basic YW5uOmIgYw==]");
+      assertThat(get(url)).isEqualTo("/a%2Fb?c=%23 [Basic YW5uOmIgYw==]");
     } finally {
       server.stop(0);
     }
@@ -75,11 +71,14 @@ class HttpUrlTest {
 
   @Test
   void anUnresolvableNameFailsLikeAnyOther() {
-    assertThatThrownBy(
-            () ->
-                HttpClient.newHttpClient()
-                    .send(
-                        HttpUrl.request("http://no_such_host:1/").build(), BodyHandlers.ofString()))
-        .isInstanceOf(ConnectException.class);
+    assertThatThrownBy(() -> get("http://no_such_host:1/"))
+        .hasCauseInstanceOf(ConnectException.class);
+  }
+
+  private static String get(String url) {
+    HttpClient client = HttpClient.newHttpClient();
+    return HttpDialer.send(client, HttpUrl.request(url).build(), BodyHandlers.ofString())
+        .join()
+        .body();
   }
 }

@@ -1,8 +1,6 @@
 package io.herald.tools.pipe;
 
 import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -29,13 +27,6 @@ public abstract class BlockingOutput implements Output {
    * @throws IOException if none could be stored
    */
   protected abstract List<Failure> store(List<Item> items) throws IOException;
-
-  /** Syncs a directory, so that the names of new and renamed files survive power loss. */
-  protected static void syncDirectory(Path directory) throws IOException {
-    try (FileChannel names = FileChannel.open(directory)) {
-      names.force(true);
-    }
-  }
 
   /** Called on the same thread after the last {@link #store}. */
   protected void end() throws IOException {}

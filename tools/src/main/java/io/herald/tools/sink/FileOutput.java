@@ -4,6 +4,7 @@ import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.file.FileSupport;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output.Reopening;
@@ -275,7 +276,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
         member.flush();
       }
       out.flush();
-      channel.force(false);
+      FileSupport.sync(channel, path);
       safeBytes = channel.size();
     }
 
@@ -360,7 +361,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       }
       out = new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES);
       isBlank = gzip;
-      syncDirectory(path.toAbsolutePath().getParent());
+      FileSupport.syncDirectory(path.toAbsolutePath().getParent());
       return true;
     }
 
@@ -449,12 +450,12 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private boolean tryMove(Path target) throws IOException {
       Files.createDirectories(target.toAbsolutePath().getParent());
       try {
-        Files.createLink(target, path);
+        FileSupport.link(target, path);
       } catch (FileAlreadyExistsException e) {
         return false;
       }
       Files.delete(path);
-      syncDirectory(target.toAbsolutePath().getParent());
+      FileSupport.syncDirectory(target.toAbsolutePath().getParent());
       return true;
     }
   }

@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.protocol.net.Dialer;
 import io.herald.protocol.text.JsonPath;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.HostPort;
@@ -311,12 +312,8 @@ public final class SyslogOutput extends BlockingOutput {
 
   private Socket connect() throws IOException {
     InetSocketAddress server = (tls == null ? tcp : tls).toConnect();
-    plain = new Socket();
+    Dialer.connect(server.getHostString(), server.getPort(), CONNECT_MILLIS, this::adopt);
     try {
-      if (isAbandoned) {
-        throw new IOException("the server has stopped reading");
-      }
-      plain.connect(server, CONNECT_MILLIS);
       plain.setTcpNoDelay(true);
       plain.setSoTimeout(CONNECT_MILLIS); // for the handshake
       Socket socket = tls == null ? plain : TlsFiles.encrypt(plain, server, tlsSettings());
@@ -325,6 +322,14 @@ public final class SyslogOutput extends BlockingOutput {
     } catch (IOException e) {
       plain.close();
       throw e;
+    }
+  }
+
+  /** Keeps a new socket where {@link #abandon} finds it. */
+  private void adopt(Socket socket) throws IOException {
+    plain = socket;
+    if (isAbandoned) {
+      throw new IOException("the server has stopped reading");
     }
   }
 

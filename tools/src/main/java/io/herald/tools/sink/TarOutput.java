@@ -2,6 +2,7 @@ package io.herald.tools.sink;
 
 import io.herald.client.ClientSettings;
 import io.herald.protocol.file.FileStatus;
+import io.herald.protocol.file.FileSupport;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.sink.TarArchive.Compression;
@@ -150,7 +151,7 @@ public final class TarOutput extends BlockingOutput {
       }
     }
     openedAt = System.nanoTime();
-    syncDirectory(directory);
+    FileSupport.syncDirectory(directory);
     LOG.info("writing {}", path);
   }
 
@@ -182,7 +183,7 @@ public final class TarOutput extends BlockingOutput {
   private void complete(Path part) throws IOException {
     String whole = part.toString().replaceAll("\\.part$", "");
     Files.move(part, Path.of(whole));
-    syncDirectory(directory);
+    FileSupport.syncDirectory(directory);
     LOG.info("{} is complete", whole);
   }
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.protocol.net.KeepAlive;
 import io.herald.protocol.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.HostPort;
@@ -323,7 +324,7 @@ public final class SyslogInput implements Input {
     SyslogFrames frames =
         new SyslogFrames(buffer, line -> add(items, line, sender.getRemoteSocketAddress()));
     try (sender) {
-      sender.setKeepAlive(true);
+      KeepAlive.enable(sender);
       InputStream in = sender.getInputStream();
       byte[] bytes = new byte[READ_BYTES];
       int count;

@@ -3,10 +3,9 @@ package io.herald.tools.step;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.protocol.net.HostName;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -58,9 +57,9 @@ public final class AddStep implements Step {
   private final Map<String, String> fields = new LinkedHashMap<>();
 
   @Override
-  public void start() throws UnknownHostException {
+  public void start() {
     if (hostField != null) {
-      fields.put(hostField, InetAddress.getLocalHost().getHostName());
+      fields.put(hostField, HostName.get());
     }
     require(
         !fields.isEmpty() || timeField != null || topicField != null || keyField != null,
