@@ -84,6 +84,28 @@
               <outputDirectory>${project.build.directory}/herald/lib</outputDirectory>
             </configuration>
           </execution>
+          <!-- So that no command has to unpack them to /tmp; see NativeLibraries. -->
+          <execution>
+            <id>native-libraries-are-unpacked</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>unpack-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <includeArtifactIds>zstd-jni,snappy-java,netty-transport-native-io_uring</includeArtifactIds>
+              <includes>linux/amd64/*.so,linux/aarch64/*.so,**/Linux/x86_64/*.so,**/Linux/aarch64/*.so,META-INF/native/*.so</includes>
+              <outputDirectory>${project.build.directory}/herald/lib/native</outputDirectory>
+              <markersDirectory>${project.build.directory}/herald/unpacked</markersDirectory>
+              <fileMappers>
+                <org.codehaus.plexus.components.io.filemappers.RegExpFileMapper>
+                  <pattern>.*[Ll]inux/(\w+)/(libzstd-jni|libsnappyjava).*</pattern>
+                  <replacement>$2-$1.so</replacement>
+                </org.codehaus.plexus.components.io.filemappers.RegExpFileMapper>
+                <org.codehaus.plexus.components.io.filemappers.FlattenFileMapper/>
+              </fileMappers>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <!-- Classes called *IT run ./herald itself and therefore need the jars. -->

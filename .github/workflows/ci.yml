@@ -27,3 +27,26 @@ jobs:
       - run: sudo --preserve-env env PATH="$PATH" SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run $STAGES
         env:
           STAGES: ${{ github.event_name == 'schedule' && 'campaigns' || '' }}
+  # The two commands of the README, on the other platforms.
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: '17'
+          cache: maven
+      - name: ./herald start
+        run: |
+          ./herald start > node.log 2>&1 &
+          until grep -q '^READY' node.log; do kill -0 $! || { cat node.log; exit 1; }; sleep 1; done
+          curl -fd hello 'http://127.0.0.1:4151/pub?topic=greetings'
+          test "$(./herald tail greetings -n 1)" = hello
+          kill $! && wait $!
+      - run: ./mvnw --batch-mode --no-transfer-progress verify

@@ -29,15 +29,17 @@ show_progress() {
 # Builds a module and its dependencies, with additional Maven options. The output goes to a log file,
 # and its end to the terminal if the build fails.
 maven() {
-  # Maven prefers JAVA_HOME, so set it to the Java that the script found.
-  bin=$(dirname "$(readlink -f "$java" 2>/dev/null || echo "$java")")
-  [ -x "$bin/javac" ] || fail "building requires a JDK $JAVA_NEEDED or newer, but $bin has no javac"
+  # Maven prefers JAVA_HOME. The path of $java does not reveal it, because that may be a version
+  # manager's shim or the launcher of macOS.
+  maven_jdk=$(drop_agents && "$java" -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java\.home = //p')
+  [ -x "$maven_jdk/bin/javac" ] ||
+    fail "building requires a JDK $JAVA_NEEDED or newer, but ${maven_jdk:-$java} has no javac"
   if command -v mvn >/dev/null 2>&1; then maven=mvn; else maven=./mvnw; fi
   mkdir -p "$home/apps/target"
   module=$1
   shift
   if ! {
-    (cd "$home" && JAVA_HOME=$(dirname "$bin") "$maven" -B -Dstyle.color=never -pl "$module" -am \
+    (cd "$home" && drop_agents && JAVA_HOME=$maven_jdk "$maven" -B -Dstyle.color=never -pl "$module" -am \
       -P launch -Dmaven.test.skip=true "$@" package) 2>&1 </dev/null && echo "$BUILT"
   } | show_progress 3>"$log"; then
     tail -n 30 "$log" >&2
@@ -110,7 +112,7 @@ if [ ! -f "$jar" ]; then
     [ -f "$jar" ] || build
   )
 fi
-if [ "${1:-}" = cassandra ] && [ ! -d "$cassandra" ]; then
+if [ "${1:-}" = cassandra ] && [ ! -d "$home/apps/cassandra-server/target/lib" ]; then
   echo "Downloading Cassandra (first use only)…" >&2
   maven apps/cassandra-server
 fi

@@ -1,14 +1,17 @@
-# Run in the unpacked archive that bundles Java (linux-x64): docker build -t herald .
+# Run in the unpacked archive that bundles Java (linux-x64 or linux-arm64): docker build -t herald .
 #   docker run -p 4150:4150 -p 4151:4151 -p 4161:4161 -p 4171:4171 -v herald:/data herald
 # The NSQ utilities are included: docker run herald nsq_tail --topic=orders --lookupd-http-address=node1:4161
 FROM debian:12.11-slim@sha256:b1a741487078b369e78119849663d7f1a5341ef2768798f7b7406c4240f86aef
+# Scripts and health checks that were written for NSQ's image, which is Alpine, use these commands.
+RUN apt-get update && apt-get install -y --no-install-recommends busybox procps && rm -rf /var/lib/apt/lists/* \
+  && for command in wget nc killall; do ln -sf /bin/busybox /usr/local/bin/$command; done
 COPY . /opt/herald
-# Compose files for the NSQ image invoke its programs as /nsqd and so on.
+# NSQ's image has its programs in three directories.
 RUN useradd --system --uid 999 --user-group --home-dir /data --shell /usr/sbin/nologin herald \
-  && install -d -o herald -g herald /data && ln -s /opt/herald/*nsq* /
-ENV PATH=/opt/herald:$PATH
-USER 999:999
-WORKDIR /
+  && install -d -o herald -g herald /data && ln -s /opt/herald/herald /usr/local/bin \
+  && for directory in / /bin /usr/local/bin; do ln -s /opt/herald/*nsq* $directory; done
+# There is no USER, because the volumes of an nsqd belong to root. With a new volume, add --user=999:999.
+WORKDIR /data
 VOLUME /data
 EXPOSE 4150 4151 4152 4160 4161 4171
 # /ping of a node, of nsqlookupd or of nsqadmin, whichever runs here. A starting node fails.

@@ -15,6 +15,7 @@ name: herald
 x-node: &node
   image: herald
   pull_policy: never
+  user: "999:999"
   network_mode: service:network
   depends_on: [network]
   mem_limit: 640m

@@ -21,25 +21,36 @@ import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Opcodes;
 
 /**
- * Copies jars from one directory to another, stripping what a node on Linux x64 never reads: native
+ * Copies jars from one directory to another, stripping what a node on Linux never reads: native
  * libraries for other platforms, local variable names, and Scala compiler metadata. Entries are
  * stored uncompressed, which lets the enclosing archive compress better. The output is
- * reproducible.
+ * reproducible. The third argument is a regular expression for the names of the processor.
  */
 public final class SlimJars {
   private static final Pattern NATIVE = Pattern.compile(".*\\.(so|dll|dylib|jnilib|a)");
-  private static final Pattern HERE =
-      Pattern.compile("(?i).*(linux/(amd64|x86_64)/|linux_x86_64|(epoll|io_uring\\d*)_x86_64).*");
 
   /** Signatures would not match the modified classes, and the class path does not require them. */
   private static final Pattern SIGNATURE = Pattern.compile("META-INF/[^/]*\\.(SF|RSA|DSA|EC)");
 
   private static final LocalDateTime TIME = LocalDateTime.of(2026, 1, 1, 0, 0);
 
+  private static Pattern ownLibraries;
+
   private SlimJars() {}
 
   public static void main(String[] arguments) throws IOException {
     Path to = Files.createDirectories(Path.of(arguments[1]));
+    ownLibraries =
+        Pattern.compile(
+            "(?i).*(linux[/_]|(epoll|io_uring\\d*)_|(jni|java)-)(" + arguments[2] + ")[/.].*");
+    Path unpacked = Files.createDirectories(to.resolve("native"));
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(Path.of(arguments[0], "native"))) {
+      for (Path library : all) {
+        if (ownLibraries.matcher(library.getFileName().toString()).matches()) {
+          Files.copy(library, unpacked.resolve(library.getFileName()));
+        }
+      }
+    }
     try (DirectoryStream<Path> jars = Files.newDirectoryStream(Path.of(arguments[0]), "*.jar")) {
       for (Path jar : jars) {
         copy(jar, to.resolve(jar.getFileName()));
@@ -60,7 +71,7 @@ public final class SlimJars {
     String name = entry.getName();
     return !entry.isDirectory()
         && !SIGNATURE.matcher(name).matches()
-        && (!NATIVE.matcher(name).matches() || HERE.matcher(name).matches());
+        && (!NATIVE.matcher(name).matches() || ownLibraries.matcher(name).matches());
   }
 
   private static void copy(ZipFile jar, ZipEntry entry, ZipOutputStream slim) {

@@ -21,6 +21,8 @@ JAVA_INCLUDED=25
 # /debug/pprof has no profiles and the node cannot determine the available memory.
 MODULES=java.base,java.logging,java.management,java.naming,java.net.http,java.security.jgss
 MODULES=$MODULES,java.security.sasl,java.sql,java.xml,jdk.httpserver,jdk.jfr,jdk.management,jdk.net,jdk.unsupported
+# For monitoring agents, JMX and debuggers.
+MODULES=$MODULES,java.instrument,jdk.management.agent,jdk.jdwp.agent
 
 release() {
   number=
@@ -36,6 +38,7 @@ release() {
     shift
   done
   find_jdk
+  find_architecture
   epoch=${SOURCE_DATE_EPOCH:-$(git -C "$home" log -1 --format=%ct)}
   export SOURCE_DATE_EPOCH="$epoch" # for dpkg-deb
   mkdir -p "$home/apps/target"
@@ -54,11 +57,11 @@ release() {
   pack "$plain" "$packages/herald-$number.tar.gz" gzip -n
   complete=$work/complete/herald-$number
   gather "$complete"
-  "$java" -cp "$home/apps/target/release-tools/*" "$sources/SlimJars.java" "$lib" "$complete/lib"
+  "$java" -cp "$home/apps/target/release-tools/*" "$sources/SlimJars.java" "$lib" "$complete/lib" "$processor"
   "$jdk/bin/jlink" --add-modules "$MODULES" --strip-debug --no-header-files --no-man-pages \
     --output "$complete/java"
   make_class_archive "$complete"
-  pack "$complete" "$packages/herald-$number-linux-x64.tar.xz" xz -T2 -$level
+  pack "$complete" "$packages/herald-$number-$platform.tar.xz" xz -T2 -$level
   make_debian_package "$complete"
 
   (cd "$packages" && sha256sum herald* >SHA256SUMS)
@@ -84,6 +87,16 @@ find_jdk() {
     fi
   done
   [ -n "$jdk" ] || fail "a release needs JDK $JAVA_INCLUDED or newer in JAVA_HOME or /usr/lib/jvm"
+}
+
+# Names the processor of the JDK, whose runtime the packages bundle: $processor as native libraries do,
+# $platform as archives do, and $architecture as Debian does.
+find_architecture() {
+  case $("$jdk/bin/java" -XshowSettings:properties -version 2>&1 | sed -nE 's/^ *os\.(arch|name) = //p' | xargs) in
+    'amd64 Linux') processor='amd64|x86_64' platform=linux-x64 architecture=amd64 ;;
+    'aarch64 Linux') processor='aarch_?64' platform=linux-arm64 architecture=arm64 ;;
+    *) fail "a release must be built on Linux, on x86-64 or ARM64" ;;
+  esac
 }
 
 # The files common to all packages.
@@ -125,11 +138,11 @@ make_debian_package() {
     >"$root/usr/lib/systemd/system/herald.service"
   cp "$sources"/debian/conffiles "$sources"/debian/p* "$root/DEBIAN"
   size=$(du -sk --exclude=DEBIAN "$root" | cut -f 1)
-  sed "s/VERSION/$number/; s/SIZE/$size/" "$sources/debian/control" >"$root/DEBIAN/control"
+  sed "s/VERSION/$number/; s/SIZE/$size/; s/ARCHITECTURE/$architecture/" "$sources/debian/control" >"$root/DEBIAN/control"
   chmod -R u+w,go+r-w,a+X "$root"
   chmod 640 "$root/etc/herald/herald.conf" "$root/etc/default/herald"
   find "$root" -exec touch -h -d "@$epoch" {} +
-  dpkg-deb --root-owner-group -Zxz -z"$level" --build "$root" "$packages/herald_${number}_amd64.deb" >&2
+  dpkg-deb --root-owner-group -Zxz -z"$level" --build "$root" "$packages/herald_${number}_$architecture.deb" >&2
 }
 
 # The manual page: the program's help with a short header and footer.

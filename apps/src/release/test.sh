@@ -15,7 +15,7 @@ test_release() {
   root=$work/root
   mkdir -p "$work"
   cp -a "$debian" "$root"
-  tar -xf "$packages/herald-$number-linux-x64.tar.xz" -C "$root/opt"
+  tar -xf "$packages/herald-$number-$platform.tar.xz" -C "$root/opt"
   cp "$sources/use.sh" "$sources/service.sh" "$root"
   # Use a private network, so that no other node holds the ports.
   unshare --mount --net --pid --fork --kill-child sh -eu -c '
@@ -29,7 +29,7 @@ test_release() {
 
 # Installs the Debian package where systemd runs: in the same Debian, booted as a container.
 test_service() {
-  deb=$packages/herald_${number}_amd64.deb
+  deb=$packages/herald_${number}_$architecture.deb
   cp "$deb" "$root/new.deb"
   dpkg-deb -R "$deb" "$work/old"
   sed -i 's/^Version: .*/Version: 0.0.1/' "$work/old/DEBIAN/control"

@@ -92,6 +92,9 @@ final class HeraldCommand implements Runnable {
   /** The commands whose subcommands call a node. */
   private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "cluster");
 
+  /** In a checkout, the launcher runs these commands itself. */
+  private static final Set<String> CHECKOUT_COMMANDS = Set.of("build", "release", "bench");
+
   /** Flags of {@code herald start} that picocli handles and that are not settings. */
   private static final List<String> NOT_SETTINGS =
       List.of("--help", "-help", "-h", "--version", "-version", "--");
@@ -156,6 +159,10 @@ final class HeraldCommand implements Runnable {
           ? start(new StartCommand(starter, out, err), program.get(), flags, err)
           : explain(program.get(), flags, out);
     }
+    if (!words.isEmpty() && CHECKOUT_COMMANDS.contains(words.get(0))) {
+      err.println("herald: " + words.get(0) + " needs a checkout of Herald's sources");
+      return FAILED;
+    }
     Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
     if (Tools.isCalledBy(arguments)) { // load only this tool, to start quickly
       CommandLine tool = withHelp(tools.named(arguments[0]));
@@ -177,6 +184,11 @@ final class HeraldCommand implements Runnable {
     CommandLine herald = helpful(new HeraldCommand(out));
     names.forEach(name -> herald.addSubcommand(name, commands.get(name).get()));
     return herald;
+  }
+
+  /** Whether a command line runs a node, an nsqlookupd or an nsqadmin. */
+  static boolean isServer(String... arguments) {
+    return program(List.of(arguments)).isPresent();
   }
 
   /** The server to run, if the arguments name one or consist of {@code start} and flags. */

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -261,10 +262,19 @@ final class LocalClusterCommand implements Callable<Integer> {
 
   /** The command that restarts a node, up to the node's number. */
   private String restartCommand() {
-    return System.getenv().getOrDefault("HERALD_LAUNCHER", "herald")
+    return launcher()
         + " cluster local"
         + (directory.equals(DEFAULT_DIRECTORY) ? "" : " --data-path=" + directory)
         + " --restart=";
+  }
+
+  /** The launcher as the user has typed it; a shell expands a name that it finds in the PATH. */
+  private static String launcher() {
+    String script = System.getProperty("herald.launcher", "herald");
+    boolean isInPath =
+        Stream.of(System.getenv().getOrDefault("PATH", "").split(":", -1))
+            .anyMatch(directory -> script.equals(directory + "/herald"));
+    return isInPath ? "herald" : script;
   }
 
   private Path lockFile() {

@@ -13,6 +13,7 @@ import ch.qos.logback.core.LayoutBase;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.joran.spi.ConsoleTarget;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import io.herald.cluster.runtime.LogQueue;
 import io.herald.config.NodeSettings;
 import io.herald.config.Secrets;
 import io.herald.http.LogLevels;
@@ -69,7 +70,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("org.apache.http", Level.WARN),
           Map.entry("org.apache.hc", Level.WARN),
           // The audit log does not depend on log-level.
-          Map.entry("audit", Level.INFO));
+          Map.entry(LogQueue.AUDIT, Level.INFO));
 
   @Override
   public ExecutionStatus configure(LoggerContext context) {

@@ -1,6 +1,16 @@
 package io.herald.apps;
 
+import ch.qos.logback.classic.LoggerContext;
+import io.herald.cluster.runtime.LogQueue;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.LinkedHashMap;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import org.slf4j.LoggerFactory;
 
 /** The {@code herald} program. */
 public final class Main {
@@ -11,6 +21,16 @@ public final class Main {
 
   public static void main(String[] arguments) {
     prepare();
+    Optional<String> garbled = findGarbledInput(arguments, System.getenv());
+    if (garbled.isPresent()) {
+      System.err.println("herald: " + garbled.get());
+      System.exit(HeraldCommand.USAGE_ERROR);
+    }
+    nameProcess(arguments);
+    if (HeraldCommand.isServer(arguments)
+        && LoggerFactory.getILoggerFactory() instanceof LoggerContext loggers) {
+      LogQueue.install(loggers);
+    }
     if (Boolean.getBoolean(LocalClusterNode.SUPERVISED)) {
       LocalClusterNode.exitWithSupervisor();
     }
@@ -27,18 +47,55 @@ public final class Main {
     preset("java.util.concurrent.ForkJoinPool.common.parallelism", Integer.toString(threads));
     // Otherwise Netty loads Flight Recorder to register events that are not recorded by default.
     preset("io.netty.jfr.enabled", "false");
-    // Lets requests set the Host header when the JDK rejects the host name (see HttpUrl).
+    // Lets requests set the Host header when their URL has an address for a name (see HttpDialer).
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
     // Anyone can register as an nsqd, which the console then queries. By default, the JDK accepts
-    // 384 KiB of response headers and keeps any number of idle connections for twenty minutes.
+    // 384 KiB of response headers and keeps any number of idle connections.
     preset("jdk.http.maxHeaderSize", "16384");
     preset("jdk.httpclient.connectionPoolSize", "256");
+    // A NAT gateway or a load balancer may forget an idle connection without telling either end.
+    // Some servers close theirs after five seconds.
+    preset("jdk.httpclient.keepalive.timeout", "4");
     // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.
     // Disabling the extension skips that check, and a node has only one certificate anyway.
     preset("jdk.tls.server.disableExtensions", "server_name");
+    NativeLibraries.locate();
   }
 
-  private static void preset(String property, String value) {
+  /**
+   * Describes the first input that the JVM could not decode. It has replaced the invalid bytes with
+   * U+FFFD, so the command would store another message, or use another path.
+   */
+  static Optional<String> findGarbledInput(String[] arguments, Map<String, String> environment) {
+    Map<String, String> inputs = new LinkedHashMap<>();
+    for (int i = 0; i < arguments.length; i++) {
+      inputs.put("argument " + (i + 1), arguments[i]);
+    }
+    environment.forEach((name, value) -> inputs.put(name, name.startsWith("HERALD_") ? value : ""));
+    inputs.put("the path of the working directory", System.getProperty("user.dir"));
+    boolean isUtf8 = "UTF-8".equals(System.getProperty("sun.jnu.encoding"));
+    String problem =
+        isUtf8
+            ? " is not valid UTF-8; binary messages can be published from standard input"
+            : " is not ASCII, and Java has no UTF-8 locale; install the locale C.UTF-8";
+    return inputs.entrySet().stream()
+        .filter(input -> input.getValue().contains("\uFFFD"))
+        .map(input -> input.getKey() + problem)
+        .findFirst();
+  }
+
+  /** Lets {@code pgrep -x nsqd} find the process. The launcher sets argv[0], for {@code pidof}. */
+  private static void nameProcess(String[] arguments) {
+    if (arguments.length > 0 && arguments[0].contains("nsq")) {
+      try {
+        Files.writeString(Path.of("/proc/self/comm"), arguments[0], StandardOpenOption.WRITE);
+      } catch (IOException notLinux) {
+        // The process keeps the name java.
+      }
+    }
+  }
+
+  static void preset(String property, String value) {
     if (System.getProperty(property) == null) {
       System.setProperty(property, value);
     }

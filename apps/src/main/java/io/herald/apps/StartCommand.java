@@ -3,6 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.LogQueue;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -49,6 +51,9 @@ import picocli.CommandLine.Parameters;
 final class StartCommand implements Callable<Integer> {
   private static final int STOPPED = 0;
   private static final int FAILED = 1;
+
+  /** The launcher handles this flag. */
+  private static final String SUPERVISE = "--supervise";
 
   private static final int CAUSE_CHARACTERS_MAX = 500;
 
@@ -82,7 +87,8 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /** Runs a server with these settings and returns the exit code. */
-  int run(Program program, List<String> flags) throws InterruptedException {
+  int run(Program program, List<String> arguments) throws InterruptedException {
+    List<String> flags = arguments.stream().filter(each -> !each.equals(SUPERVISE)).toList();
     limitDnsCache();
     if (program == Program.HERALD && flags.contains(TestNode.FLAG)) {
       try (TestNode node = TestNode.prepare()) {
@@ -108,6 +114,7 @@ final class StartCommand implements Callable<Integer> {
       return STOPPED;
     } catch (Exception failure) {
       LoggerFactory.getLogger(StartCommand.class).debug("Start failed", failure);
+      LogQueue.finish(); // the reason is the last line
       err.println("herald: cannot start: " + cause(failure));
       return FAILED;
     }
@@ -154,20 +161,17 @@ final class StartCommand implements Callable<Integer> {
     server.screen().forEach(line -> out.println(LogFormat.Journal.onScreen(line)));
     out.flush();
     ServiceManager.send(ServiceManager.READY);
-    server
-        .ended()
-        .whenComplete(
-            (end, failure) -> {
-              if (failure != null) {
-                err.println("herald: stopping unexpectedly: " + cause(failure));
-              }
-              signals.requestStop();
-            });
+    var ended = server.ended().toCompletableFuture();
+    var unused = ended.whenComplete((end, failure) -> signals.requestStop());
     test.ifPresent(node -> node.endWithParent(signals::requestStop));
     signals.await();
-    boolean stoppedUnexpectedly = server.ended().toCompletableFuture().isCompletedExceptionally();
+    boolean stoppedUnexpectedly = ended.isCompletedExceptionally();
     ServiceManager.send(ServiceManager.STOPPING);
     ExecutorService limit = exitAfter(server.stopLimit().get());
+    if (stoppedUnexpectedly) { // printed here, because the write may block
+      Throwable failure = ended.handle((end, reason) -> reason).join();
+      err.println("herald: stopping unexpectedly: " + cause(failure));
+    }
     server.stop().run();
     limit.shutdownNow();
     return stoppedUnexpectedly ? FAILED : STOPPED;
@@ -200,7 +204,12 @@ final class StartCommand implements Callable<Integer> {
   private ExecutorService exitAfter(Duration limit) {
     Runnable exit =
         () -> {
-          err.println("herald: shutdown took longer than " + limit.toSeconds() + " s, exiting now");
+          String line =
+              "herald: shutdown took longer than " + limit.toSeconds() + " s, exiting now";
+          LogQueue.finish();
+          CompletableFuture.runAsync(() -> err.println(line)) // blocks if nobody reads the log
+              .completeOnTimeout(null, 1, TimeUnit.SECONDS)
+              .join();
           Runtime.getRuntime().halt(FAILED);
         };
     var watch = Executors.newSingleThreadScheduledExecutor(new DaemonThread("stop-limit"));

@@ -8,6 +8,7 @@ import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.Loopback;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import java.io.IOException;
@@ -73,9 +74,11 @@ class ClusterPortsTest {
     }
     assertThat(answers(Optional.empty())).isFalse();
     assertThat(answers(own, keys("--cluster-open"))).as("to a client with other keys").isFalse();
-    for (int port : List.of(ports.get(0), ports.get(0) + 1)) {
-      assertThatThrownBy(() -> new Socket("127.0.0.2", port).close())
-          .isInstanceOf(ConnectException.class);
+    if (Loopback.HAS_MORE_ADDRESSES) {
+      for (int port : List.of(ports.get(0), ports.get(0) + 1)) {
+        assertThatThrownBy(() -> new Socket("127.0.0.2", port).close())
+            .isInstanceOf(ConnectException.class);
+      }
     }
     Random random = new Random(1);
     for (int i = 0; i < BYTES_MAX; i++) {

@@ -20,6 +20,7 @@ class CompletionTest {
 
   @Test
   void bashCompletesCommandsOptionsAndSettings() throws Exception {
+    assumeTrue(!run("bash", "-c", "echo $BASH_VERSINFO").contains("3"), "macOS ships bash 3");
     String script = script("bash");
     assertThat(bash(script, "topic", "de")).containsExactlyInAnyOrder("delete", "describe");
     assertThat(bash(script, "topic", "describe", "--js")).containsExactly("--json");

@@ -60,6 +60,10 @@ final class Fork implements AutoCloseable {
     return start(directory, environment, command);
   }
 
+  long pid() {
+    return process.pid();
+  }
+
   Fork awaitLine(String line) throws IOException {
     return awaitLine(line, 1);
   }

@@ -19,6 +19,7 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -89,6 +90,34 @@ class LauncherIT {
     }
   }
 
+  /** The shell writes the bytes, because this JVM may have no UTF-8 locale itself. */
+  @ParameterizedTest
+  @CsvSource({"Zo\\303\\253, node-name=Zoë ", "Zo\\353, argument 3 is not valid UTF-8"})
+  void argumentsSurviveWithoutALocaleOrAreRejected(String bytes, String error) throws Exception {
+    String script = "exec \"$0\" config show --node-name=$(printf '" + bytes + "')";
+    List<String> command = List.of("sh", "-c", script, packaged.toString());
+    try (Fork herald = Fork.start(directory, Map.of("LC_ALL", "C"), command)) {
+      assertThat(herald.exitCode()).isEqualTo(2);
+      assertThat(herald.errors()).singleElement().asString().contains(error);
+    }
+  }
+
+  @Test
+  void aCommandIgnoresTheServersAgentsAndKeepsJvmWarningsOutOfItsOutput() throws Exception {
+    String warning = "-XX:+UseLargePages -XX:LargePageSizeInBytes=3g";
+    var environment =
+        Map.of(
+            "HERALD_JAVA_OPTS", "-Dcom.sun.management.jmxremote.port=-2 " + warning,
+            "JAVA_TOOL_OPTIONS", "-javaagent:missing.jar",
+            "CDPATH", ".");
+    Files.createSymbolicLink(directory.resolve("package"), packaged.getParent());
+    List<String> command = List.of("sh", "-c", "package/herald version");
+    try (Fork herald = Fork.start(directory, environment, command)) {
+      assertThat(herald.exitCode()).as("%s", herald.errors()).isZero();
+      assertThat(herald.lines()).singleElement().asString().startsWith("herald v");
+    }
+  }
+
   @Test
   void aLinkWithTheNameOfAToolIsThatTool() throws Exception {
     Path link = Files.createSymbolicLink(directory.resolve("nsq_tail"), packaged);
@@ -108,6 +137,12 @@ class LauncherIT {
     try (Fork node = launch(nsqd, Map.of("HERALD_JAVA_OPTS", "-XX:TieredStopAtLevel=1"), ports);
         Fork build = herald("build")) {
       node.awaitLine("READY");
+      if (OS.LINUX.isCurrentOs()) {
+        Path process = Path.of("/proc", Long.toString(node.pid()));
+        assertThat(process.resolve("comm")).hasContent("nsqd");
+        assertThat(process.resolve("cmdline")).content().startsWith("nsqd\0");
+        assertThat(process.resolve("maps")).content().contains("/lib/native/libzstd-jni");
+      }
       assertThat(build.exitCode()).isEqualTo(1);
       assertThat(build.errors()).last().asString().contains("needs a checkout of Herald's sources");
     }
@@ -134,7 +169,7 @@ class LauncherIT {
     environment.put("HERALD_HEAP", heraldHeap == null ? "" : heraldHeap);
     try (Fork java = launch(packaged, environment, List.of("version"))) {
       expectHeap(java, heapMebibytes);
-      assertThat(java.lines()).anyMatch(line -> line.contains("+Use" + collector + "GC"));
+      assertThat(java.errors()).anyMatch(line -> line.contains("+Use" + collector + "GC"));
     }
   }
 
@@ -166,7 +201,7 @@ class LauncherIT {
 
   private static void expectHeap(Fork java, long mebibytes) throws IOException {
     assertThat(java.exitCode()).as("%s %s", java.lines(), java.errors()).isZero();
-    assertThat(java.lines())
+    assertThat(java.errors())
         .anyMatch(line -> line.contains(":MaxHeapSize=" + (mebibytes << 20) + " "));
   }
 

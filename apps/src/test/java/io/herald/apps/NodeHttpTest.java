@@ -13,6 +13,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
+import io.herald.testkit.Loopback;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -180,6 +181,9 @@ class NodeHttpTest {
   }
 
   private static void assertListensOnlyOnItsAddresses(RunningNode node) {
+    if (!Loopback.HAS_MORE_ADDRESSES) {
+      return;
+    }
     Stream.concat(
             Stream.of(
                 node.tcp(),

@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -10,6 +11,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.herald.config.Endpoint;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.Loopback;
 import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -315,6 +317,7 @@ class NsqadminApiTest {
 
   @Test
   void settingsAreHiddenFromOtherAddresses() throws Exception {
+    assumeTrue(Loopback.HAS_MORE_ADDRESSES, "only 127.0.0.1 is local");
     int port = node.running().console().orElseThrow().port();
     try (Socket far = new Socket("127.0.0.1", port, InetAddress.getByName("127.0.0.2"), 0)) {
       far.setSoTimeout(Await.limitMillis());

@@ -26,6 +26,8 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -80,6 +82,7 @@ class StartCommandTest {
   }
 
   @Test
+  @EnabledOnOs(OS.LINUX)
   void systemdIsNotifiedWhenTheNodeIsReadyAndWhenItStops() throws Exception {
     assertThat(toldSystemd()).containsExactly("READY=1", "STOPPING=1");
   }

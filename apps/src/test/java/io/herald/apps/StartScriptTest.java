@@ -27,6 +27,7 @@ class StartScriptTest {
       """
 #!/bin/sh
 [ "$1" != -fullversion ] || exec echo 'openjdk full version "17.0.1+12"'
+[ "$1" != -XshowSettings:properties ] || exec echo "    java.home = ${0%/bin/java}"
 for each in "$@"; do
   case $each in -XX:ArchiveClassesAtExit=*) echo made >"${each#*=}"; echo made >>"$0.log" ;; esac
 done
@@ -41,7 +42,7 @@ echo "$@"
   private static final String MAVEN =
       """
       #!/bin/sh
-      echo built >>builds
+      echo "$JAVA_HOME" >>builds
       echo '[INFO] Building Herald Protocol 1.0.0-SNAPSHOT      [2/11]'
       ! rm broken || exit 1
       while [ -f slow ]; do sleep 0.1; done
@@ -143,7 +144,6 @@ echo "$@"
     Path umask = directory.resolve("java/bin/java.umask");
     assertThat(umask).content().doesNotContain("77");
     for (String node : List.of("start", "nsqd", "cassandra")) {
-      Files.createDirectories(directory.resolve("apps/cassandra-server/target/lib"));
       run(script, node);
       assertThat(umask).content().isEqualToIgnoringNewLines("0077");
     }
@@ -195,6 +195,24 @@ echo "$@"
     }
   }
 
+  /** The directory of such a shim is not a JDK, and on macOS it would make java call itself. */
+  @Test
+  void aBuildAsksTheJvmForItsHome() throws Exception {
+    Path shim = Files.createDirectories(directory.resolve("shims/bin")).resolve("java");
+    Files.writeString(shim, "#!/bin/sh\nexec \"$PWD/java/bin/java\" \"$@\"\n");
+    assertThat(shim.toFile().setExecutable(true)).isTrue();
+    Path checkout = Files.createDirectory(directory.resolve("checkout")); // without a bundled Java
+    Files.copy(script, checkout.resolve("herald"), COPY_ATTRIBUTES);
+    Files.createFile(checkout.resolve("pom.xml"));
+    Files.createSymbolicLink(
+        Files.createDirectory(checkout.resolve("apps")).resolve("src"),
+        SOURCES.resolve("apps/src"));
+    try (Fork build = inCheckout("env", "JAVA_HOME=shims", "checkout/herald", "build")) {
+      assertThat(build.exitCode()).as("%s", build.errors()).isZero();
+    }
+    assertThat(checkout.resolve("builds")).content().endsWith("/java\n");
+  }
+
   private Fork inCheckout(String... command) throws IOException {
     Path bin = directory.resolve("java/bin");
     if (!Files.exists(directory.resolve("pom.xml"))) {
@@ -228,7 +246,7 @@ echo "$@"
   @Test
   void aSupervisedNodeThatExitsWith0IsNotRestarted() throws Exception {
     install();
-    assertThat(run(script, "start", "--supervise")).containsExactly("start");
+    assertThat(run(script, "start", "--supervise")).containsExactly("start --supervise");
   }
 
   @Test

@@ -13,10 +13,7 @@ import java.util.stream.Stream;
 
 /** The command line of a Cassandra server, which runs on its own Java and class path. */
 public final class CassandraJvm {
-  /**
-   * The system property that holds the directory of the jars; {@code ./herald} and the tests set
-   * it.
-   */
+  /** The system property with which tests name the directory of the jars. */
   private static final String LIBRARY_PROPERTY = "herald.cassandra.lib";
 
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
@@ -87,12 +84,14 @@ public final class CassandraJvm {
   }
 
   private static Path library() throws IOException {
-    String named = System.getProperty(LIBRARY_PROPERTY, "");
-    Path library = Path.of(named).toAbsolutePath().normalize();
-    if (named.isEmpty() || !FileStatus.isDirectory(library)) {
+    Path ownJar = Path.of(System.getProperty("java.class.path")); // in apps/target/herald/lib
+    String inCheckout = ownJar.resolveSibling("../../../cassandra-server/target/lib").toString();
+    Path library =
+        Path.of(System.getProperty(LIBRARY_PROPERTY, inCheckout)).toAbsolutePath().normalize();
+    if (!FileStatus.isDirectory(library)) {
       throw new IOException(
-          "the Cassandra jars are missing; start it with ./herald cassandra, which"
-              + " downloads them");
+          "the Cassandra jars are missing; run ./herald cassandra in a checkout of Herald's"
+              + " sources, which downloads them");
     }
     try (Stream<Path> jars = Files.list(library)) {
       if (jars.noneMatch(jar -> jar.getFileName().toString().startsWith("cassandra-all-"))) {

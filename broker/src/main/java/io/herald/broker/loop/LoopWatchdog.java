@@ -1,6 +1,7 @@
 package io.herald.broker.loop;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.LogQueue;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.EventExecutorGroup;
 import java.time.Duration;
@@ -87,6 +88,7 @@ public final class LoopWatchdog {
       startDaemon(
           () -> {
             logStack(loop);
+            LogQueue.finish();
             logged.complete(null);
           });
       logged.completeOnTimeout(null, LOG_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).join();

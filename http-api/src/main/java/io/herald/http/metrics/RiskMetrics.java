@@ -6,6 +6,7 @@ import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.Stuck;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.runtime.Incident;
+import io.herald.cluster.runtime.LogQueue;
 import io.herald.cluster.runtime.NodeClock;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
@@ -28,7 +29,10 @@ final class RiskMetrics {
 
   static List<MetricSnapshot> ofNode(BrokerStats stats) {
     return List.of(
-        discarded(stats.discards()), incidents(), reclaimable(stats.disk(), stats.loadedTopics()));
+        discarded(stats.discards()),
+        incidents(),
+        droppedLogLines(),
+        reclaimable(stats.disk(), stats.loadedTopics()));
   }
 
   static List<MetricSnapshot> ofChannels(
@@ -73,6 +77,15 @@ final class RiskMetrics {
     Stuck.find(topics, NodeClock.nanos())
         .forEach((reason, counts) -> addSources(gauge, reason, counts, isShown));
     return gauge.build();
+  }
+
+  private static MetricSnapshot droppedLogLines() {
+    return CounterSnapshot.builder()
+        .name("herald_log_dropped_lines")
+        .help("Log lines that were dropped because the log was not read fast enough.")
+        .dataPoint(
+            CounterDataPointSnapshot.builder().value((double) LogQueue.droppedLines()).build())
+        .build();
   }
 
   private static MetricSnapshot incidents() {

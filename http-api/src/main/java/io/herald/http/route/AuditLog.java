@@ -1,6 +1,9 @@
 package io.herald.http.route;
 
 import io.herald.broker.connection.ConnectionContext.Administration;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.cluster.runtime.LogQueue;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
@@ -12,6 +15,7 @@ import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -30,11 +34,14 @@ import org.slf4j.LoggerFactory;
  * <p>The newest entries are kept in memory for {@code GET /audit}.
  */
 public final class AuditLog {
-  public static final String NAME = "audit";
+  public static final String NAME = LogQueue.AUDIT;
 
   private static final Logger LOG = LoggerFactory.getLogger(NAME);
   public static final int TEXT_LENGTH_MAX = 200;
   private static final String NONE = "-";
+  private static final String BLOCKED =
+      "this node accepts no changes while its audit log cannot be written; check the program that"
+          + " reads its standard error";
 
   /**
    * An escaped space that is harmless between quotes. One that precedes a field's name stays
@@ -110,6 +117,13 @@ public final class AuditLog {
 
   private AuditLog() {}
 
+  /** Throws an error if a change that begins now could not be logged. */
+  static void requireRoom() {
+    if (LogQueue.isAuditBlocked()) {
+      throw new HttpError(503, "AUDIT_LOG_BLOCKED", BLOCKED);
+    }
+  }
+
   /** Logs a rejection; {@code who} is empty if the caller is unknown. */
   static void refused(String who, Exchange exchange, int status) {
     String ending = exchange.runtime().refusals().suffix(NodeClock.monotonicNanos());
@@ -126,6 +140,9 @@ public final class AuditLog {
   }
 
   private static void acted(Entry entry) {
+    if (entry.result == 503 && LogQueue.isAuditBlocked()) {
+      return; // nothing has changed, and changes that are under way need the remaining room
+    }
     remember(entry, CHANGES, RECENT_MAX);
     LOG.info(line(entry));
   }
@@ -135,16 +152,23 @@ public final class AuditLog {
    * the same change gets over HTTP.
    */
   public static Administration auditing(Administration commands) {
-    return (command, caller, remoteIp) ->
-        commands
-            .execute(command, caller, remoteIp)
-            .whenComplete(
-                (done, failure) -> {
-                  int status = failure == null ? 200 : HttpError.of(failure).status();
-                  if (status != 403 && !(command instanceof Sub sub && sub.start().isEmpty())) {
-                    acted(Entry.of(caller.name(), command, remoteIp, status));
-                  }
-                });
+    return (command, caller, remoteIp) -> {
+      if (command instanceof Sub sub && sub.start().isEmpty()) {
+        return commands.execute(command, caller, remoteIp);
+      }
+      if (LogQueue.isAuditBlocked()) {
+        return CompletableFuture.failedStage(new BrokerException(Reason.NOT_AVAILABLE, BLOCKED));
+      }
+      return commands
+          .execute(command, caller, remoteIp)
+          .whenComplete(
+              (done, failure) -> {
+                int status = failure == null ? 200 : HttpError.of(failure).status();
+                if (status != 403) {
+                  acted(Entry.of(caller.name(), command, remoteIp, status));
+                }
+              });
+    };
   }
 
   /** The most recent entries of this process, newest first. */

@@ -384,6 +384,9 @@ public class RouteTable implements HttpSite {
               .or(() -> HttpGate.refusalOf(caller, exchange, route.access));
       if (refusal.isEmpty()) {
         authorize(exchange, route.others, body);
+        if (route.access.isAudited()) {
+          AuditLog.requireRoom();
+        }
       }
       return refusal;
     } catch (HttpError refused) {
@@ -443,10 +446,13 @@ public class RouteTable implements HttpSite {
   }
 
   /**
-   * Rejects unknown query parameters. The publish endpoints check their own, with the rules that
-   * they share with TCP.
+   * Rejects unknown query parameters, and changes that cannot be audited. The publish endpoints
+   * check their own, with the rules that they share with TCP.
    */
   private Exchange checked(Exchange exchange, Route route) {
+    if (route.access.isAudited()) {
+      AuditLog.requireRoom();
+    }
     if (description == null || route.access == Access.PUBLISH) {
       return exchange;
     }

@@ -1,0 +1,31 @@
+package io.herald.apps;
+
+import java.io.File;
+
+/**
+ * Points zstd and Snappy to the native libraries that the build has unpacked, and that the launcher
+ * names in {@code java.library.path}. Netty looks there by itself. Otherwise, each would first copy
+ * its library to /tmp, which may be full, read-only or mounted noexec.
+ */
+final class NativeLibraries {
+  private NativeLibraries() {}
+
+  /** On other platforms, or without the launcher, the libraries use the temporary directory. */
+  static void locate() {
+    if (!System.getProperty("os.name").equals("Linux")) {
+      return;
+    }
+    String directory = System.getProperty("java.library.path");
+    String architecture = System.getProperty("os.arch");
+    File zstd = new File(directory, "libzstd-jni-" + architecture + ".so");
+    if (zstd.canRead()) {
+      Main.preset("ZstdNativePath", zstd.getPath());
+    }
+    File snappy =
+        new File(directory, "libsnappyjava-" + architecture.replace("amd64", "x86_64") + ".so");
+    if (snappy.canRead() && !new File("/etc/alpine-release").canRead()) { // it needs glibc
+      Main.preset("org.xerial.snappy.lib.path", directory);
+      Main.preset("org.xerial.snappy.lib.name", snappy.getName());
+    }
+  }
+}
