@@ -9,6 +9,7 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
+import io.herald.apps.nsqd.NsqdImport;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
@@ -55,6 +56,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -122,6 +124,7 @@ final class Node {
   private static final int CONNECTIONS_EXPECTED = 1000;
 
   private final Settings settings;
+  private final NsqdImport nsqd;
   private final DataDirectory directory;
   private final Authenticator authenticator;
   private final Optional<ServerTls> tls;
@@ -152,6 +155,12 @@ final class Node {
             ? Optional.of(ServerTls.start(settings.tls()))
             : Optional.empty();
     directory = DataDirectory.open(settings.node().dataPath());
+    try {
+      nsqd = NsqdImport.find(loaded, Path.of("").toAbsolutePath());
+    } catch (RuntimeException refused) {
+      directory.close();
+      throw refused;
+    }
     NodeClock.resume(settings.node().clockFile(), LOG::warn);
     store = NodeStore.of(settings, directory, keys);
     loops = EventLoops.of(settings.broker());
@@ -196,6 +205,9 @@ final class Node {
       }
       awaitOthers(
           "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
+      if (!isShared) {
+        importFromNsqd();
+      }
       ports.close();
       tcp = listenTcp();
       http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
@@ -212,6 +224,7 @@ final class Node {
       List<TopicName> stored = List.of();
       if (isShared) {
         runTopics();
+        importFromNsqd();
         stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
         awaitListed(stored);
       }
@@ -322,6 +335,10 @@ final class Node {
     broker.startBalancing(damper);
   }
 
+  private void importFromNsqd() {
+    nsqd.run(broker, shutdown.unlessEnded(new CompletableFuture<Done>()));
+  }
+
   /** Announces this node to consumers and other nodes once it can serve. */
   private void announce(ProducerInfo self, int sharedTopics) throws Exception {
     if (self.tcpPort() > 0) { // remote consumers cannot reach a Unix socket
@@ -399,7 +416,6 @@ final class Node {
   private List<String> warnings() {
     List<String> warnings = new ArrayList<>(http.consoleWarnings());
     warnings.addAll(store.warnings());
-    NsqdQueues.warning(settings.node().dataPath()).ifPresent(warnings::add);
     HeapSize.warning(store instanceof ReplicatedNodeStore).ifPresent(warnings::add);
     int possible = OpenFileLimit.ofThisProcess().connectionsMax();
     if (possible < Math.min(CONNECTIONS_EXPECTED, settings.broker().maxConnections())) {
@@ -443,6 +459,9 @@ final class Node {
   private final class ChannelsElsewhere implements KnownChannels {
     @Override
     public CompletionStage<Listing> of(TopicName topic) {
+      if (nsqd.isImporting(topic)) { // it keeps the channels and pauses that it had in nsqd
+        return CompletableFuture.completedFuture(Listing.NONE);
+      }
       return settingsSync
           .whileCreating(topic, () -> retry(topic))
           .thenApply(listed -> listed.and(Listing.of(lookup.channelsElsewhere(topic))));

@@ -9,6 +9,7 @@ import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.ImportedRanges;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.stats.MetricsHistory;
@@ -19,7 +20,6 @@ import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.lookup.announce.Listing;
 import io.herald.lookup.announce.Listing.Value;
-import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -99,8 +99,10 @@ public final class TopicSettingsSync {
   /** Omits what applies only to this node, and unpauses, because a pause on any node prevails. */
   private static Listing inheritable(TopicStats topic, TopicConfig config) {
     List<Value> values = new ArrayList<>(topic.paused() ? List.of(Value.TOPIC_PAUSED) : List.of());
-    SettingValues own = config.topic().with(TopicSettings.discovering(false));
-    own.byName().forEach((name, value) -> values.add(new Value(Optional.empty(), name, value)));
+    Map<String, String> own =
+        new TreeMap<>(config.topic().with(TopicSettings.discovering(false)).byName());
+    own.keySet().removeIf(ImportedRanges::isRange);
+    own.forEach((name, value) -> values.add(new Value(Optional.empty(), name, value)));
     for (ChannelName channel : config.channels().keySet()) {
       if (!channel.isEphemeral() && !topic.name().isEphemeral()) {
         Map<String, String> set = new TreeMap<>(config.of(channel).byName());

@@ -66,7 +66,17 @@ public final class ChannelProtocol {
    */
   public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
 
-  public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
+  /**
+   * The current settings.
+   *
+   * @param foreign the offsets that were imported from nsqd for other channels
+   */
+  public record Configured(TopicSettings topic, ChannelSettings channel, OffsetRanges foreign)
+      implements Command {
+    public Configured(TopicSettings topic, ChannelSettings channel) {
+      this(topic, channel, OffsetRanges.EMPTY);
+    }
+  }
 
   /**
    * Moves the channel to another node: stores the progress, tells the consumers to resubscribe,

@@ -56,6 +56,7 @@ final class BatchSource {
   private final ChannelLedger ledger;
   private final Restores restores;
   private final ForeignMessages foreign;
+  private OffsetRanges imported = OffsetRanges.EMPTY; // for other channels; outlasts a restart
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
@@ -134,8 +135,22 @@ final class BatchSource {
     if (ahead <= 0) {
       return 0;
     }
-    long notForIt = foreign.countFrom(ledger.readOffset()) + ledger.cancelledUnread().size();
+    long notForIt = unreadForeign() + ledger.cancelledUnread().size();
     return Math.max(0, ahead - notForIt - unreadLost() - unreadDeferred());
+  }
+
+  private long unreadForeign() {
+    long noted = foreign.countFrom(ledger.readOffset());
+    return hasUnreadImported() ? foreign().offsetCount() : noted;
+  }
+
+  private boolean hasUnreadImported() {
+    return !imported.isEmpty() && imported.end(imported.rangeCount() - 1) > ledger.readOffset();
+  }
+
+  /** Sets the offsets that were imported from nsqd for other channels. */
+  void importedForOthers(OffsetRanges offsets) {
+    imported = offsets;
   }
 
   private long unreadLost() {
@@ -143,7 +158,7 @@ final class BatchSource {
       return 0;
     }
     OffsetRanges lost = ledger.unreadWithin(ledger.lost(), readableTo);
-    return lost.isEmpty() ? 0 : lost.without(foreign.known()).offsetCount();
+    return lost.isEmpty() ? 0 : lost.without(foreign()).offsetCount();
   }
 
   /** Forgets what was read of the offsets that the ledger has just been told are lost. */
@@ -179,7 +194,7 @@ final class BatchSource {
                 span -> span.count() + span.cancelled().offsetCount() == span.to() - span.from())
             .toList();
     return DeferredSpan.offsets(later)
-        .union(foreign.known())
+        .union(foreign())
         .union(OffsetRanges.copyOf(ledger.cancelledUnread()))
         .union(restores.gaps())
         .union(ledger.lost())
@@ -195,7 +210,9 @@ final class BatchSource {
   }
 
   OffsetRanges foreign() {
-    return foreign.known();
+    return hasUnreadImported()
+        ? foreign.known().union(imported).within(ledger.readOffset(), readableTo)
+        : foreign.known();
   }
 
   boolean hasUnread() {

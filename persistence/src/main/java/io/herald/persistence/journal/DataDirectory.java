@@ -64,6 +64,7 @@ public final class DataDirectory implements AutoCloseable {
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
   public static final String FORMAT_FILE = "format";
+  public static final String NSQD_IMPORT = "nsqd-import";
 
   /** Everything that a node with any store, or a command, creates directly in a data directory. */
   public static final Set<String> NAMES =
@@ -87,6 +88,7 @@ public final class DataDirectory implements AutoCloseable {
           "history",
           "journal",
           LOCK,
+          NSQD_IMPORT,
           "raft",
           "raft.gone",
           "raft.new",

@@ -1,0 +1,56 @@
+package io.herald.broker.request;
+
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.protocol.name.ChannelName;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * The offsets at which an import from nsqd has stored the backlog of each channel. They keep those
+ * messages out of the other channels' counts after a restart. Delivery does not depend on them,
+ * because each batch names its channel.
+ *
+ * <p>They are stored with the topic's settings but hidden from users, as {@code imported-FROM=TO
+ * CHANNEL}. With one name for each range, several nodes can import into a topic at the same time.
+ */
+public final class ImportedRanges {
+  /** The partition that receives imported messages. */
+  public static final int PARTITION = 0;
+
+  /** A backlog has several ranges only if other messages were published during its import. */
+  private static final int RANGES_MAX = 256;
+
+  private static final String PREFIX = "imported-";
+
+  private ImportedRanges() {}
+
+  /** The settings change that records a channel's backlog. */
+  public static Map<String, String> of(ChannelName channel, OffsetRanges offsets) {
+    Map<String, String> values = new TreeMap<>();
+    for (int n = 0; n < Math.min(offsets.rangeCount(), RANGES_MAX); n++) {
+      values.put(PREFIX + offsets.start(n), offsets.end(n) + " " + channel);
+    }
+    return values;
+  }
+
+  /** Whether a name among a topic's settings is that of a range. */
+  public static boolean isRange(String name) {
+    return name.startsWith(PREFIX);
+  }
+
+  /** The offsets in a partition that were imported for all channels except this one. */
+  public static OffsetRanges foreignTo(ChannelName channel, int partition, SettingValues topic) {
+    OffsetRanges all = OffsetRanges.EMPTY;
+    for (Map.Entry<String, String> each : topic.byName().entrySet()) {
+      if (partition == PARTITION && isRange(each.getKey())) {
+        String[] words = each.getValue().split(" ", 2);
+        if (!words[1].equals(channel.value())) {
+          long from = Long.parseLong(each.getKey().substring(PREFIX.length()));
+          all = all.union(OffsetRanges.of(from, Long.parseLong(words[0])));
+        }
+      }
+    }
+    return all;
+  }
+}
