@@ -47,7 +47,7 @@ class NsqdImportTest {
       assertThat(log.lines())
           .contains(
               "channel billing of topic orders: imported 15 messages from nsqd",
-              "topic payments: imported 6 messages from nsqd, where it was paused");
+              "topic payments: imported 6 messages that no channel had received from nsqd, where it was paused");
     }
     String asInNsqd =
         "{logs=7, orders=0, orders:audit=30 paused, orders:billing=15, orders:idle=0,"

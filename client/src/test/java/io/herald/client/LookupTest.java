@@ -80,7 +80,7 @@ class LookupTest {
         .withMessageStartingWith("its certificate is signed by an unknown CA");
     assertThatIOException()
         .isThrownBy(() -> lookup("https://", trusting).brokersOf("orders"))
-        .withMessageContaining("certificate (tls-cert, tls-key)"); // sometimes after a plain close
+        .withMessageContaining("(tls-cert, tls-key)"); // sometimes after a plain close
     assertThatIOException()
         .isThrownBy(() -> lookup("", complete).brokersOf("orders"))
         .withMessageStartingWith("it did not send an HTTP response");

@@ -18,7 +18,12 @@ class WebServerTest {
   void timesOutIfAServerHangsAfterItsHeaders() throws Exception {
     HttpServer hanging =
         HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    hanging.createContext("/", exchange -> exchange.sendResponseHeaders(200, 10));
+    hanging.createContext(
+        "/",
+        exchange -> {
+          exchange.sendResponseHeaders(200, 10);
+          exchange.getResponseBody().flush();
+        });
     hanging.start();
     try {
       String url = "http://127.0.0.1:" + hanging.getAddress().getPort();

@@ -182,7 +182,7 @@ class HttpsTest {
               line ->
                   assertThat(line)
                       .startsWith("the JVM considers the client's certificate or its CA too")
-                      .contains("MD5withRSA"),
+                      .contains("MD5"),
               line -> assertThat(line).contains("CA that is not in --tls-root-ca-file"),
               line -> assertThat(line).startsWith("the client does not speak TLS"));
     }

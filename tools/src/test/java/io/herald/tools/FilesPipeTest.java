@@ -24,7 +24,8 @@ class FilesPipeTest {
   private static final int LINES = 20_000;
 
   /** Not every locale has these letters. */
-  private static final String LOG = "gr\u00f6\u00dfe.log";
+  private static final String LOG = // not ASCII, if this JVM has a locale for that
+      "UTF-8".equals(System.getProperty("sun.jnu.encoding")) ? "gr\u00f6\u00dfe.log" : "size.log";
 
   /** A JVM starts on a busy machine. */
   private static final Duration LIMIT = Duration.ofMinutes(2);

@@ -287,7 +287,8 @@ public final class NsqdImport {
       }
     }
     String paused = queue.isPaused() ? ", where it was paused" : "";
-    LOG.info("{}: imported {} messages from nsqd{}", queue, count(queue), paused);
+    String which = queue.channel().isEmpty() ? " that no channel had received" : "";
+    LOG.info("{}: imported {} messages{} from nsqd{}", queue, count(queue), which, paused);
     return count(queue);
   }
 
