@@ -1,6 +1,9 @@
 package io.herald.apps;
 
+import io.herald.protocol.file.FileStatus;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.InvalidPathException;
 
 /**
  * Points zstd and Snappy to the native libraries that the build has unpacked, and that the launcher
@@ -18,14 +21,22 @@ final class NativeLibraries {
     String directory = System.getProperty("java.library.path");
     String architecture = System.getProperty("os.arch");
     File zstd = new File(directory, "libzstd-jni-" + architecture + ".so");
-    if (zstd.canRead()) {
+    if (exists(zstd)) {
       Main.preset("ZstdNativePath", zstd.getPath());
     }
     File snappy =
         new File(directory, "libsnappyjava-" + architecture.replace("amd64", "x86_64") + ".so");
-    if (snappy.canRead() && !new File("/etc/alpine-release").canRead()) { // it needs glibc
+    if (exists(snappy) && !exists(new File("/etc/alpine-release"))) { // it needs glibc
       Main.preset("org.xerial.snappy.lib.path", directory);
       Main.preset("org.xerial.snappy.lib.name", snappy.getName());
+    }
+  }
+
+  private static boolean exists(File file) {
+    try {
+      return FileStatus.exists(file.toPath());
+    } catch (IOException | InvalidPathException unusable) {
+      return false;
     }
   }
 }

@@ -57,6 +57,8 @@ final class StartCommand implements Callable<Integer> {
 
   private static final int CAUSE_CHARACTERS_MAX = 500;
 
+  private static final Duration PRINT_LIMIT = Duration.ofSeconds(5);
+
   private static final Duration DNS_RETRY = Duration.ofSeconds(2);
 
   private static final String DNS_TTL = "networkaddress.cache.ttl";
@@ -115,7 +117,7 @@ final class StartCommand implements Callable<Integer> {
     } catch (Exception failure) {
       LoggerFactory.getLogger(StartCommand.class).debug("Start failed", failure);
       LogQueue.finish(); // the reason is the last line
-      err.println("herald: cannot start: " + cause(failure));
+      print(err, List.of("herald: cannot start: " + cause(failure)));
       return FAILED;
     }
     return serve(server, signals);
@@ -158,8 +160,7 @@ final class StartCommand implements Callable<Integer> {
 
   private int serve(RunningServer server, StopSignals signals) throws InterruptedException {
     signals.started();
-    server.screen().forEach(line -> out.println(LogFormat.Journal.onScreen(line)));
-    out.flush();
+    print(out, server.screen().stream().map(LogFormat.Journal::onScreen).toList());
     ServiceManager.send(ServiceManager.READY);
     var ended = server.ended().toCompletableFuture();
     var unused = ended.whenComplete((end, failure) -> signals.requestStop());
@@ -168,9 +169,9 @@ final class StartCommand implements Callable<Integer> {
     boolean stoppedUnexpectedly = ended.isCompletedExceptionally();
     ServiceManager.send(ServiceManager.STOPPING);
     ExecutorService limit = exitAfter(server.stopLimit().get());
-    if (stoppedUnexpectedly) { // printed here, because the write may block
+    if (stoppedUnexpectedly) {
       Throwable failure = ended.handle((end, reason) -> reason).join();
-      err.println("herald: stopping unexpectedly: " + cause(failure));
+      print(err, List.of("herald: stopping unexpectedly: " + cause(failure)));
     }
     server.stop().run();
     limit.shutdownNow();
@@ -200,6 +201,19 @@ final class StartCommand implements Callable<Integer> {
         node.ended());
   }
 
+  /** A stream that nobody reads must not keep the node from starting or exiting. */
+  private static void print(PrintStream stream, List<String> lines) {
+    Runnable write =
+        () -> {
+          lines.forEach(stream::println);
+          stream.flush();
+        };
+    CompletableFuture.runAsync(
+            write, task -> new DaemonThread("herald-print").newThread(task).start())
+        .completeOnTimeout(null, PRINT_LIMIT.toMillis(), TimeUnit.MILLISECONDS)
+        .join();
+  }
+
   /** Kills the process if shutdown takes too long. Acknowledged messages are on disk by then. */
   private ExecutorService exitAfter(Duration limit) {
     Runnable exit =
@@ -207,9 +221,7 @@ final class StartCommand implements Callable<Integer> {
           String line =
               "herald: shutdown took longer than " + limit.toSeconds() + " s, exiting now";
           LogQueue.finish();
-          CompletableFuture.runAsync(() -> err.println(line)) // blocks if nobody reads the log
-              .completeOnTimeout(null, 1, TimeUnit.SECONDS)
-              .join();
+          print(err, List.of(line));
           Runtime.getRuntime().halt(FAILED);
         };
     var watch = Executors.newSingleThreadScheduledExecutor(new DaemonThread("stop-limit"));

@@ -1,7 +1,9 @@
 package io.herald.apps;
 
 import io.herald.config.Endpoint;
+import io.herald.config.SettingException;
 import io.herald.http.response.HeraldJson;
+import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -34,12 +36,19 @@ final class TestNode implements AutoCloseable {
     this.data = data;
   }
 
+  /** Creates the data directory in the temporary directory, or else in the working directory. */
   static TestNode prepare() {
-    try {
-      return new TestNode(Files.createTempDirectory("herald-test"));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    String problem = "";
+    for (String parent : List.of(System.getProperty("java.io.tmpdir"), "")) {
+      try {
+        return new TestNode(
+            Files.createTempDirectory(Path.of(parent).toAbsolutePath(), "herald-test"));
+      } catch (IOException failure) {
+        problem = FileErrors.describe(failure);
+      }
     }
+    throw new SettingException(
+        "--test needs a writable temporary or working directory: " + problem);
   }
 
   /** The line that tells programs where to connect; it also signals readiness. */

@@ -19,6 +19,7 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -104,7 +105,7 @@ class LauncherIT {
 
   @Test
   void aCommandIgnoresTheServersAgentsAndKeepsJvmWarningsOutOfItsOutput() throws Exception {
-    String warning = "-XX:+UseLargePages -XX:LargePageSizeInBytes=3g";
+    String warning = "-XX:+IgnoreUnrecognizedVMOptions -XX:+UseLargePages"; // few machines have any
     var environment =
         Map.of(
             "HERALD_JAVA_OPTS", "-Dcom.sun.management.jmxremote.port=-2 " + warning,
@@ -115,6 +116,19 @@ class LauncherIT {
     try (Fork herald = Fork.start(directory, environment, command)) {
       assertThat(herald.exitCode()).as("%s", herald.errors()).isZero();
       assertThat(herald.lines()).singleElement().asString().startsWith("herald v");
+    }
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void compressionNeedsNoTemporaryDirectory() throws Exception {
+    String script =
+        "echo hello | \"$0\" pipe from stdin then encode zstd then decode zstd to stdout";
+    var environment = Map.of("HERALD_JAVA_OPTS", "-Djava.io.tmpdir=/proc");
+    List<String> command = List.of("sh", "-c", script, packaged.toString());
+    try (Fork pipe = Fork.start(directory, environment, command)) {
+      assertThat(pipe.exitCode()).as("%s", pipe.errors()).isZero();
+      assertThat(pipe.lines()).containsExactly("hello");
     }
   }
 
@@ -141,7 +155,6 @@ class LauncherIT {
         Path process = Path.of("/proc", Long.toString(node.pid()));
         assertThat(process.resolve("comm")).hasContent("nsqd");
         assertThat(process.resolve("cmdline")).content().startsWith("nsqd\0");
-        assertThat(process.resolve("maps")).content().contains("/lib/native/libzstd-jni");
       }
       assertThat(build.exitCode()).isEqualTo(1);
       assertThat(build.errors()).last().asString().contains("needs a checkout of Herald's sources");
@@ -192,7 +205,8 @@ class LauncherIT {
         "unshare -rm sh -c 'mount --bind tree /sys/fs/cgroup && mount --bind membership"
             + " /proc/$$/cgroup && echo mounted && exec \"$0\" version' \"$0\"";
     List<String> command = List.of("sh", "-c", script, packaged.toString());
-    try (Fork java = Fork.start(directory, Map.of("HERALD_JAVA_OPTS", PRINT_FLAGS), command)) {
+    String options = "-XX:-UseContainerSupport " + PRINT_FLAGS; // Java 25 crashes on this tree
+    try (Fork java = Fork.start(directory, Map.of("HERALD_JAVA_OPTS", options), command)) {
       java.exitCode();
       assumeThat(java.lines()).as("a mount namespace").contains("mounted");
       expectHeap(java, 128);

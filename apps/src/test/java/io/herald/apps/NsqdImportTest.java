@@ -8,11 +8,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.apps.nsqd.NsqdFixtures;
 import io.herald.apps.nsqd.NsqdImport;
+import io.herald.persistence.journal.Restore;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,6 +89,24 @@ class NsqdImportTest {
       assertReceives("orders", channel, bodies("orders", 31, 33));
     }
     assertReceives("logs", "late", bodies("logs", 11, 19));
+  }
+
+  @Test
+  void aRestoredNodeDoesNotImportWhatItsBackupAlreadyHas(@TempDir Path other) throws Exception {
+    NsqdFixtures.install("first", data);
+    node = new NodeUnderTest(data);
+    node.post("/topic/delete?topic=payments");
+    node.herald("backup", other.resolve("backup").toString());
+    node.stop();
+    Path restored = other.resolve("restored");
+    try (InputStream backup = Files.newInputStream(other.resolve("backup"))) {
+      Restore.run(backup, restored, (bytes, total) -> {});
+    }
+    NsqdFixtures.install("first", restored);
+
+    node = new NodeUnderTest(restored);
+
+    assertThat(depths()).containsKey("orders:mail").doesNotContainKey("payments");
   }
 
   /** The state after a kill: the store has the last batch, but its line in the log is torn. */

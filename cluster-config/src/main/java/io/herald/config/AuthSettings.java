@@ -40,13 +40,17 @@ public record AuthSettings(
 
   static final Setting<Duration> HTTP_CLIENT_CONNECT_TIMEOUT =
       Setting.ofNsqd(
-              "http-client-connect-timeout", DURATION.spelled("0s?", "1h"), Duration.ofSeconds(2))
+              "http-client-connect-timeout",
+              DURATION.spelled("0+\\D*|-.*", "1h"),
+              Duration.ofSeconds(2))
           .clampedTo(Duration.ofMillis(1), HOUR)
           .describedAs("Timeout for connecting to an auth server.");
 
   static final Setting<Duration> HTTP_CLIENT_REQUEST_TIMEOUT =
       Setting.ofNsqd(
-              "http-client-request-timeout", DURATION.spelled("0s?", "1h"), Duration.ofSeconds(5))
+              "http-client-request-timeout",
+              DURATION.spelled("0+\\D*|-.*", "1h"),
+              Duration.ofSeconds(5))
           .clampedTo(Duration.ofMillis(1), HOUR)
           .describedAs(
               "Timeout for a complete response from an auth server, or from an nsqlookupd"

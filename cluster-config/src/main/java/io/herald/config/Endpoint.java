@@ -30,13 +30,15 @@ public record Endpoint(String host, int port) {
     return new Endpoint("0.0.0.0", port);
   }
 
-  /**
-   * Parses {@code host:port}, or a path, which must contain a slash or end in {@code .sock}. As in
-   * Go, an empty port means 0.
-   */
+  /** Parses {@code host:port}, or a path, which must contain a slash or end in {@code .sock}. */
   static Endpoint parseWithPath(String text) {
     boolean isPath = text.contains("/") || text.endsWith(".sock");
-    return isPath ? new Endpoint(text, NO_PORT) : parse(text.endsWith(":") ? text + 0 : text);
+    return isPath ? new Endpoint(text, NO_PORT) : parseListener(text);
+  }
+
+  /** Parses an address to listen on. As in Go, an empty port means 0. */
+  static Endpoint parseListener(String text) {
+    return parse(text.endsWith(":") ? text + 0 : text);
   }
 
   /** Parses a cluster address: {@code host:port}, or just a host. */

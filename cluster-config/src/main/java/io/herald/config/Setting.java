@@ -91,7 +91,9 @@ public record Setting<T>(
             var value = (Comparable<T>) type.parser().apply(List.of(text));
             return Optional.of(value.compareTo(least) < 0 ? least : most);
           } catch (IllegalArgumentException | ArithmeticException unreadable) {
-            return Optional.of(most).filter(overflowed -> text.matches("\\d{10,}"));
+            return text.matches("-\\d+") // which is not a size
+                ? Optional.of(least)
+                : Optional.of(most).filter(overflowed -> text.matches("\\d{10,}"));
           }
         };
     return new Setting<>(

@@ -20,7 +20,7 @@ public record StatsdSettings(
   static final Setting<String> STATSD_ADDRESS =
       Setting.ofNsqd("statsd-address", TEXT, "")
           .matching(
-              address -> address.isEmpty() || address.matches("\\S+:\\d{1,5}"),
+              address -> address.isEmpty() || address.matches("\\S*:\\d{1,5}"),
               "host:port, or empty")
           .describedAs(
               "UDP address (host:port) of a statsd server to send metrics to; empty ="

@@ -72,7 +72,7 @@ record ValueType<T>(
       single(
           "host:port",
           "host:port with a port from 0 to 65535 (0 picks a free port), or empty",
-          text -> text.isEmpty() ? Optional.empty() : Optional.of(Endpoint.parse(text)),
+          text -> text.isEmpty() ? Optional.empty() : Optional.of(Endpoint.parseListener(text)),
           address -> address.map(Endpoint::toString).orElse(""));
 
   static final ValueType<Duration> DURATION =

@@ -19,7 +19,9 @@ import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.config.LoadedSettings;
 import io.herald.config.SettingOrigin;
 import io.herald.config.Settings;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.FileErrors;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.message.DedupKey;
@@ -151,6 +153,9 @@ public final class NsqdImport {
     broker = target;
     ended = shutdown.toCompletableFuture();
     try {
+      if (mayBeInBackup()) {
+        return;
+      }
       log = new ImportLog(settings.node().dataPath());
       findPending();
       if (!pending.isEmpty()) {
@@ -165,6 +170,21 @@ public final class NsqdImport {
                       ? FileErrors.describe(failure)
                       : failure.getMessage()));
     }
+  }
+
+  /** A backup has the imported messages, but not the log that would say so. */
+  private boolean mayBeInBackup() throws IOException {
+    Path data = settings.node().dataPath();
+    Path logFile = data.resolve(DataDirectory.NSQD_IMPORT);
+    if (!FileStatus.exists(data.resolve(RestoreMark.FILE)) || FileStatus.exists(logFile)) {
+      return false;
+    }
+    LOG.warn(
+        "not importing nsqd's files in {}, because this node was restored from a backup, which may"
+            + " already have their messages. To import them, create the empty file {} and restart",
+        files.directory(),
+        logFile);
+    return true;
   }
 
   private void findPending() throws IOException {

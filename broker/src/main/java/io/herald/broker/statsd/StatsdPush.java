@@ -85,7 +85,7 @@ public final class StatsdPush implements AutoCloseable {
 
   private static Endpoint parse(String address) {
     try {
-      return Endpoint.parse(address);
+      return Endpoint.parse(address.startsWith(":") ? "127.0.0.1" + address : address);
     } catch (IllegalArgumentException bad) {
       throw new IllegalStateException("--statsd-address=" + address + ": must be host:port", bad);
     }

@@ -1,7 +1,10 @@
 package io.herald.persistence.cassandra;
 
 import io.herald.config.Endpoint;
+import io.herald.protocol.net.Dialer;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -23,9 +26,18 @@ public record CassandraContact(
     return String.join(", ", addresses);
   }
 
-  /** The resolved addresses; an unknown host name stays unresolved. */
+  /** All addresses of all contact points; an unknown host name stays unresolved. */
   List<InetSocketAddress> socketAddresses() {
-    return addresses.stream().map(Endpoint::parse).map(Endpoint::socketAddress).toList();
+    List<InetSocketAddress> all = new ArrayList<>();
+    for (String address : addresses) {
+      Endpoint point = Endpoint.parse(address);
+      try {
+        all.addAll(Dialer.addresses(point.host(), point.port()));
+      } catch (UnknownHostException unknown) {
+        all.add(InetSocketAddress.createUnresolved(point.host(), point.port()));
+      }
+    }
+    return all;
   }
 
   /** Never shows the password. */

@@ -15,7 +15,7 @@ import java.nio.file.attribute.FileTime;
  * The file is never removed; each partition records that it has seen it.
  */
 public final class RestoreMark {
-  static final String FILE = "restored";
+  public static final String FILE = "restored";
 
   private RestoreMark() {}
 
