@@ -10,7 +10,7 @@ COPY . /opt/herald
 RUN useradd --system --uid 999 --user-group --home-dir /data --shell /usr/sbin/nologin herald \
   && install -d -o herald -g herald /data && ln -s /opt/herald/herald /usr/local/bin \
   && for directory in / /bin /usr/local/bin; do ln -s /opt/herald/*nsq* $directory; done
-# There is no USER, because the volumes of an nsqd belong to root. With a new volume, add --user=herald.
+# There is no USER, because the volumes of an nsqd belong to root. With a new volume, add -u 999.
 WORKDIR /data
 VOLUME /data
 EXPOSE 4150 4151 4152 4160 4161 4171

@@ -201,7 +201,7 @@ final class StartCommand implements Callable<Integer> {
         node.ended());
   }
 
-  /** A stream that nobody reads must not keep the node from starting or exiting. */
+  /** A blocked stream must not keep the node from starting or exiting. */
   private static void print(PrintStream stream, List<String> lines) {
     Runnable write =
         () -> {

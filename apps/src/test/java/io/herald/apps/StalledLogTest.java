@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node whose standard error is a pipe that nobody reads. */
+/** A node whose standard error is a pipe without an active reader. */
 @Tag("long")
 class StalledLogTest {
   private final HttpClient client = HttpClient.newHttpClient();
