@@ -191,6 +191,14 @@ class EveryPortAccessTest {
     for (Future<RunningNode> started : THREADS.invokeAll(starts)) {
       NODES.add(started.get());
     }
+    for (RunningNode node : NODES) {
+      for (RunningNode other : NODES) {
+        Await.until(
+            "the nodes can forward requests to each other",
+            () -> send(node.http(), "admin", "GET /info?cluster=true&node=" + other.http()),
+            response -> response.statusCode() == 200);
+      }
+    }
   }
 
   private static String caller(String name, String roles, String... topics) {

@@ -362,7 +362,7 @@ class NodeHttpTest {
       assertThat(publishOverTcp(node, "app", "orders")).isEqualTo("OK");
       assertThat(publishOverTcp(node, "app", "t")).startsWith("E_UNAUTHORIZED ");
       assertThat(publishOverTcp(node, "ops", "orders")).startsWith("E_UNAUTHORIZED ");
-      assertThat(publishOverTcp(node, "stranger", "orders")).startsWith("E_AUTH_FAILED ");
+      assertThat(publishOverTcp(node, "unknown", "orders")).startsWith("E_AUTH_FAILED ");
 
       Path files = Files.createDirectories(directory.resolve("ops"));
       ops.writeTo(files);
