@@ -13,6 +13,7 @@ import io.herald.apps.nsqd.NsqdImport;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
+import io.herald.broker.connection.CallerFileReloader;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.KnownChannels;
@@ -175,7 +176,7 @@ final class Node {
     shutdown = new NodeShutdown(system);
     try {
       store.beforeJoining(system);
-      authenticator.startReloading(system);
+      CallerFileReloader.start(system, authenticator);
       http = new HttpEndpoints(system, settings, tls, authenticator);
       lookup = LookupRegistry.start(system, settings);
       boolean isShared = settings.store().store().isShared();

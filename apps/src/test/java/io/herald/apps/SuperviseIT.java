@@ -27,6 +27,10 @@ class SuperviseIT {
   @Test
   void aKilledNodeIsRestartedSigtermStopsBothAndTheDataIsPrivate() throws Exception {
     DataDirectory.open(directory.resolve("data")).close();
+    for (String file : List.of("data/lock", "data/format")) { // as under the launcher's umask
+      Files.setPosixFilePermissions(
+          directory.resolve(file), PosixFilePermissions.fromString("rw-------"));
+    }
     Files.setPosixFilePermissions(
         Files.createDirectories(directory.resolve("data/journal")),
         PosixFilePermissions.fromString("rwxr-xr-x"));

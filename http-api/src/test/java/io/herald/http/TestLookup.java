@@ -7,6 +7,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.CallerFileException;
+import io.herald.broker.connection.CallerFileReloader;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections;
@@ -39,7 +40,7 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
     lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
     try {
       authenticator = Authenticator.of(settings);
-      authenticator.startReloading(system);
+      CallerFileReloader.start(system, authenticator);
       gate = HttpGate.of(system, settings, authenticator, () -> 0);
     } catch (TlsFileException | CallerFileException unusable) {
       system.terminate();

@@ -5,6 +5,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.CallerFileException;
+import io.herald.broker.connection.CallerFileReloader;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections.Port;
@@ -67,7 +68,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     AtomicReference<NodeInfo> info = new AtomicReference<>();
     try {
       authenticator = Authenticator.of(settings);
-      authenticator.startReloading(system);
+      CallerFileReloader.start(system, authenticator);
       gate = HttpGate.of(system, settings, authenticator, this::securePort);
       LookupRegistry lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
       routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);

@@ -1,8 +1,5 @@
 package io.herald.broker.auth;
 
-import akka.actor.Cancellable;
-import akka.actor.typed.ActorSystem;
-import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.broker.tls.ClientTls;
@@ -11,7 +8,6 @@ import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,8 +20,6 @@ import javax.security.auth.x500.X500Principal;
  * Thread-safe.
  */
 public final class Authenticator implements AutoCloseable {
-  private static final String RELOAD_INTERVAL = "herald.auth-file-interval";
-
   /**
    * What a client has presented.
    *
@@ -42,7 +36,6 @@ public final class Authenticator implements AutoCloseable {
   private final Optional<CallerFile> file;
   private final Optional<AuthServers> servers;
   private final Set<Runnable> reloadListeners = ConcurrentHashMap.newKeySet();
-  private volatile Cancellable reloading = Cancellable.alreadyCancelled();
 
   public Authenticator(Optional<CallerFile> file, Optional<AuthServers> servers) {
     this.file = file;
@@ -70,17 +63,8 @@ public final class Authenticator implements AutoCloseable {
             : Optional.empty());
   }
 
-  /** Starts to reload the callers file when it changes. */
-  public void startReloading(ActorSystem<?> system) {
-    if (file.isPresent()) {
-      Duration interval = system.settings().config().getDuration(RELOAD_INTERVAL);
-      var blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
-      reloading =
-          system.scheduler().scheduleWithFixedDelay(interval, interval, this::reload, blocking);
-    }
-  }
-
-  private void reload() {
+  /** Reads the callers file again if it has changed. Blocks, and requires {@code --auth}. */
+  public void reload() {
     if (file.orElseThrow().reloadIfChanged()) {
       reloadListeners.forEach(Runnable::run);
     }
@@ -152,10 +136,9 @@ public final class Authenticator implements AutoCloseable {
     return servers.map(all -> all.query(query));
   }
 
-  /** Stops reloading, and fails all pending and future queries. */
+  /** Fails all pending and future queries. */
   @Override
   public void close() {
-    reloading.cancel();
     servers.ifPresent(AuthServers::close);
   }
 }
