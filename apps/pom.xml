@@ -15,6 +15,12 @@
   <description>The herald command and its entry points.</description>
 
   <dependencies>
+    <!-- First on the class path: the class archive cannot hold picocli, and the JVM opens every jar
+         that comes before it. -->
+    <dependency>
+      <groupId>info.picocli</groupId>
+      <artifactId>picocli</artifactId>
+    </dependency>
     <dependency>
       <groupId>io.herald</groupId>
       <artifactId>herald-tools</artifactId>
@@ -34,10 +40,6 @@
     <dependency>
       <groupId>io.herald</groupId>
       <artifactId>herald-cluster</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>info.picocli</groupId>
-      <artifactId>picocli</artifactId>
     </dependency>
     <dependency>
       <groupId>ch.qos.logback</groupId>

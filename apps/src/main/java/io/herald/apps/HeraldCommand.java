@@ -41,7 +41,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -72,7 +71,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "",
       "Commands call http://127.0.0.1:4151 unless you set --server or HERALD_SERVER.",
       "NSQ clients and tools work unchanged: nsqd is port 4150, nsqlookupd is 4161.",
-      "herald start --help lists all settings. In a source checkout,",
+      "herald start --help-all lists all settings. In a source checkout,",
       "./herald bench --help explains how to compare brokers under load.",
     })
 final class HeraldCommand implements Runnable {
@@ -95,9 +94,12 @@ final class HeraldCommand implements Runnable {
   /** In a checkout, the launcher runs these commands itself. */
   private static final Set<String> CHECKOUT_COMMANDS = Set.of("build", "release", "bench");
 
+  /** Like {@code --help}, but lists all settings instead of the common ones. */
+  private static final String FULL_HELP = "--help-all";
+
   /** Flags of {@code herald start} that picocli handles and that are not settings. */
   private static final List<String> NOT_SETTINGS =
-      List.of("--help", "-help", "-h", "--version", "-version", "--");
+      List.of("--help", FULL_HELP, "-help", "-h", "--version", "-version", "--");
 
   @Spec private CommandSpec spec;
 
@@ -169,21 +171,14 @@ final class HeraldCommand implements Runnable {
       CommandLine herald = new CommandLine(new HeraldCommand(out)).addSubcommand(tool);
       return run(herald, out, err, Tools.spelledOut(tool, arguments));
     }
-    Map<String, Supplier<CommandLine>> commands = commands(starter, out, err);
-    return run(herald(out, commands, asked(commands, arguments)), out, err, arguments);
+    CommandLine herald = helpful(new HeraldCommand(out));
+    return run(commands(starter, out, err, words).addTo(herald, words), out, err, arguments);
   }
 
   /** The command line with all commands, for inspection only. */
   static CommandLine complete(PrintStream out) {
-    Map<String, Supplier<CommandLine>> commands = commands(Main.NODE, out, out);
-    return configured(herald(out, commands, commands.keySet()));
-  }
-
-  private static CommandLine herald(
-      PrintStream out, Map<String, Supplier<CommandLine>> commands, Set<String> names) {
     CommandLine herald = helpful(new HeraldCommand(out));
-    names.forEach(name -> herald.addSubcommand(name, commands.get(name).get()));
-    return herald;
+    return configured(commands(Main.NODE, out, out, List.of()).addAllTo(herald));
   }
 
   /** Whether a command line runs a node, an nsqlookupd or an nsqadmin. */
@@ -215,7 +210,7 @@ final class HeraldCommand implements Runnable {
                   + "\nno messages.";
           case NSQADMIN -> "Run only the web console, for remote nsqd instances and Herald nodes.";
           default ->
-              "Start a node; herald start --help lists all settings. With"
+              "Start a node; herald start --help-all lists all settings. With"
                   + "\n--lookupd-tcp-address, the node runs without its built-in lookup service"
                   + " and\nconsole.";
         });
@@ -242,8 +237,7 @@ final class HeraldCommand implements Runnable {
           failure.printStackTrace(err); // picocli would not escape its message
           return FAILED;
         });
-    return herald.execute(
-        Stream.of(arguments).map(HeraldCommand::spelledOut).toArray(String[]::new));
+    return herald.execute(spelledOut(arguments));
   }
 
   private static CommandLine configured(CommandLine herald) {
@@ -270,79 +264,98 @@ final class HeraldCommand implements Runnable {
     }
   }
 
-  /** All subcommands by name, in help order. */
-  private static Map<String, Supplier<CommandLine>> commands(
-      RunningNode.Starter starter, PrintStream out, PrintStream err) {
+  /** All subcommands; {@code words} tells the groups and the help what to load. */
+  private static Subcommands commands(
+      RunningNode.Starter starter, PrintStream out, PrintStream err, List<String> words) {
     Confirmation confirmation = Confirmation.atConsole();
-    Map<String, Supplier<CommandLine>> commands = new LinkedHashMap<>();
-    commands.put(
+    boolean isFullHelp = words.contains(FULL_HELP);
+    Subcommands commands = new Subcommands();
+    commands.add(
         "start",
-        () -> settings("start [--supervise | --test]", new StartCommand(starter, out, err)));
-    commands.put(
+        StartCommand.class,
+        () ->
+            settings(
+                "start [--supervise | --test]", isFullHelp, new StartCommand(starter, out, err)));
+    commands.add(
         "config",
+        ConfigCommand.class,
         () ->
             helpful(new ConfigCommand())
-                .addSubcommand(settings("config show", new ConfigCommand.Show(out, err))));
-    commands.put(
+                .addSubcommand(
+                    settings("config show", isFullHelp, new ConfigCommand.Show(out, err))));
+    commands.add(
         "cluster",
+        ClusterCommand.class,
         () ->
             remoteCommand(new ClusterCommand(out))
                 .addSubcommand(remoteCommand(new ClusterRecoverCommand(out)))
                 .addSubcommand(
                     helpful(new LocalClusterCommand(out, err))
                         .setUnmatchedOptionsArePositionalParams(true)));
-    commands.put("topic", () -> remoteCommand(new TopicCommand(out, confirmation)));
-    commands.put("channel", () -> remoteCommand(new ChannelCommand(out, confirmation)));
-    commands.put("message", () -> remoteCommand(new MessageCommand(out)));
-    commands.put("status", () -> remoteCommand(new StatusCommand(out)));
-    commands.put("publish", () -> remoteCommand(new PublishCommand(System.in, out)));
-    commands.put("tail", () -> remoteCommand(new TailCommand(out, err)));
-    commands.put("stat", () -> remoteCommand(new StatCommand(out)));
-    commands.put("dead-letters", () -> remoteCommand(new DeadLettersCommand(out)));
-    commands.put("trace", () -> remoteCommand(new TraceCommand(out)));
-    commands.put("redrive", () -> remoteCommand(new RedriveCommand(out)));
-    commands.put("search", () -> remoteCommand(new SearchCommand(out)));
-    commands.put("verify", () -> helpful(new VerifyCommand(out, err)));
-    commands.put("backup", () -> remoteCommand(new BackupCommand(out, err)));
-    commands.put("restore", () -> helpful(new RestoreCommand(System.in, err)));
-    commands.put(
+    commands.add(
+        "topic",
+        TopicCommand.class,
+        () -> remoteCommand(Subcommands.group(new TopicCommand(out, confirmation), words)));
+    commands.add(
+        "channel",
+        ChannelCommand.class,
+        () -> remoteCommand(Subcommands.group(new ChannelCommand(out, confirmation), words)));
+    commands.add("message", MessageCommand.class, () -> remoteCommand(new MessageCommand(out)));
+    commands.add("status", StatusCommand.class, () -> remoteCommand(new StatusCommand(out)));
+    commands.add(
+        "publish", PublishCommand.class, () -> remoteCommand(new PublishCommand(System.in, out)));
+    commands.add("tail", TailCommand.class, () -> remoteCommand(new TailCommand(out, err)));
+    commands.add("stat", StatCommand.class, () -> remoteCommand(new StatCommand(out)));
+    commands.add(
+        "dead-letters", DeadLettersCommand.class, () -> remoteCommand(new DeadLettersCommand(out)));
+    commands.add("trace", TraceCommand.class, () -> remoteCommand(new TraceCommand(out)));
+    commands.add("redrive", RedriveCommand.class, () -> remoteCommand(new RedriveCommand(out)));
+    commands.add("search", SearchCommand.class, () -> remoteCommand(new SearchCommand(out)));
+    commands.add("verify", VerifyCommand.class, () -> helpful(new VerifyCommand(out, err)));
+    commands.add("backup", BackupCommand.class, () -> remoteCommand(new BackupCommand(out, err)));
+    commands.add(
+        "restore", RestoreCommand.class, () -> helpful(new RestoreCommand(System.in, err)));
+    commands.add(
         "pipe",
+        PipeCommand.class,
         () ->
             withHelp(PartOptions.commandLine(new PipeCommand(err)))
                 .setStopAtPositional(true)
                 .setUnmatchedOptionsArePositionalParams(true));
-    commands.put(
+    commands.add(
         "schema",
+        SchemaCommand.class,
         () ->
             helpful(new SchemaCommand())
-                .addSubcommand(settings("schema apply", new SchemaCommand.Apply(out, err)))
-                .addSubcommand(settings("schema show", new SchemaCommand.Show(out))));
-    commands.put("cassandra", () -> helpful(new CassandraCommand(out, err)));
-    commands.put("token", () -> helpful(new TokenCommand(out, err)));
-    commands.put("version", () -> helpful(new Version(out)));
+                .addSubcommand(
+                    settings("schema apply", isFullHelp, new SchemaCommand.Apply(out, err)))
+                .addSubcommand(settings("schema show", isFullHelp, new SchemaCommand.Show(out))));
+    commands.add(
+        "cassandra", CassandraCommand.class, () -> helpful(new CassandraCommand(out, err)));
+    commands.add("token", TokenCommand.class, () -> helpful(new TokenCommand(out, err)));
+    commands.add("version", Version.class, () -> helpful(new Version(out)));
     Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
-    Tools.names().forEach(name -> commands.put(name, () -> withHelp(tools.named(name))));
-    commands.put("completion", () -> helpful(new CompletionCommand(out, () -> complete(out))));
+    Tools.names().forEach(name -> commands.addHidden(name, () -> withHelp(tools.named(name))));
+    commands.add("pubsub", Tools.PUBSUB, () -> withHelp(tools.named("pubsub")));
+    commands.add(
+        "completion",
+        CompletionCommand.class,
+        () -> helpful(new CompletionCommand(out, () -> complete(out))));
     return commands;
   }
 
   /**
-   * The commands to load: usually just the one being run, because picocli is slow to read
-   * annotations. Help and spelling suggestions need all commands.
+   * Replaces the other spellings of {@code --help}. Picocli must not know {@code -h}, because it
+   * would parse {@code -http-address} as {@code -h} with a value and reject it.
    */
-  private static Set<String> asked(
-      Map<String, Supplier<CommandLine>> commands, String... arguments) {
-    return arguments.length > 0 && commands.containsKey(arguments[0])
-        ? Set.of(arguments[0])
-        : commands.keySet();
-  }
-
-  /**
-   * Hides {@code -h} from picocli, which would parse {@code -http-address} as {@code -h} with a
-   * value and reject it.
-   */
-  private static String spelledOut(String argument) {
-    return argument.equals("-h") ? "--help" : argument;
+  private static String[] spelledOut(String... arguments) {
+    String[] spelled = arguments.clone();
+    for (int i = 0; i < spelled.length && !spelled[i].equals("--"); i++) {
+      if (spelled[i].equals("-h") || spelled[i].equals(FULL_HELP)) {
+        spelled[i] = "--help";
+      }
+    }
+    return spelled;
   }
 
   @Override
@@ -355,7 +368,7 @@ final class HeraldCommand implements Runnable {
   }
 
   private static CommandLine helpful(Object command) {
-    return withHelp(new CommandLine(command));
+    return withHelp(command instanceof CommandLine line ? line : new CommandLine(command));
   }
 
   private static CommandLine withHelp(CommandLine line) {
@@ -389,7 +402,7 @@ final class HeraldCommand implements Runnable {
   }
 
   /** A command whose flags are settings, which picocli passes through. */
-  private static CommandLine settings(String words, Object command) {
+  private static CommandLine settings(String words, boolean isFullHelp, Object command) {
     CommandLine line = helpful(command).setUnmatchedOptionsArePositionalParams(true);
     line.getCommandSpec()
         .versionProvider(() -> new String[] {versionLine()})
@@ -404,14 +417,14 @@ final class HeraldCommand implements Runnable {
         .put(
             UsageMessageSpec.SECTION_KEY_FOOTER,
             help -> {
-              help.commandSpec().usageMessage().footer(settingsExplained());
+              help.commandSpec().usageMessage().footer(settingsExplained(isFullHelp));
               return help.footer();
             });
     return line;
   }
 
   /** The help text that explains how to pass settings. It is built only when the help is shown. */
-  private static String[] settingsExplained() {
+  private static String[] settingsExplained(boolean isFullHelp) {
     return new String[] {
       "",
       "Each setting can be given as a flag (--tcp-address=:4150), as an environment",
@@ -420,9 +433,8 @@ final class HeraldCommand implements Runnable {
       "--nsqd-config file, in that order of precedence.",
       "herald config show prints the effective settings.",
       "",
-      SettingsHelp.lines().stream()
-          .map(text -> text.replace("%", "%%"))
-          .collect(Collectors.joining("%n"))
+      (isFullHelp ? SettingsHelp.lines() : SettingsHelp.commonLines())
+          .stream().map(text -> text.replace("%", "%%")).collect(Collectors.joining("%n"))
     };
   }
 

@@ -109,14 +109,6 @@ public final class TrainingRun {
       request(node.console().orElseThrow(), "GET /", "");
       request(node.lookupHttp().orElseThrow(), "GET /lookup?topic=training", "");
       useTools(node.http());
-      HeraldCommand.run(
-          Main.NODE,
-          System.out,
-          System.err,
-          "topic",
-          "list",
-          "--interval=0",
-          "--server=" + node.http());
     } catch (IOException failure) {
       abort(failure);
     }
@@ -136,15 +128,21 @@ public final class TrainingRun {
     System.exit(ERROR);
   }
 
-  /** Archives the classes of {@code herald tail}, whose startup time users notice. */
+  /** Archives the classes of the most common commands, whose startup time users notice. */
   private static void useTools(Endpoint node) {
     String address = "--server=" + node;
     InputStream input = new ByteArrayInputStream("message".getBytes(US_ASCII));
     InputStream console = System.in;
     System.setIn(input);
-    HeraldCommand.run(Main.NODE, System.out, System.err, "publish", address, "tools");
+    herald("publish", address, "tools");
     System.setIn(console);
-    HeraldCommand.run(Main.NODE, System.out, System.err, "tail", address, "-n", "1", "tools");
+    herald("tail", address, "-n", "1", "tools");
+    herald("topic", "list", address, "--interval=0");
+    herald("--help");
+  }
+
+  private static void herald(String... words) {
+    HeraldCommand.run(Main.NODE, System.out, System.err, words);
   }
 
   private static void request(Endpoint http, String line, String body) throws IOException {

@@ -540,7 +540,23 @@ class AdminCommandsTest {
   @Test
   void aServerThatIsNotANodeIsReportedInOneLine() throws Exception {
     assertThat(run("topic", "list", "--server", node.tcp().toString())).isEqualTo(1);
-    assertThat(err.toString(UTF_8)).isEqualTo("herald: " + node.tcp() + " is not a Herald node\n");
+    assertThat(err.toString(UTF_8))
+        .startsWith("herald: " + node.tcp() + " is not the HTTP API of a Herald node")
+        .hasLineCount(1);
+  }
+
+  @Test
+  void aChannelCanBeNamedAsTheOutputPrintsIt(@TempDir Path directory) throws Exception {
+    String token = Files.writeString(directory.resolve("token"), "unused").toString();
+    lines("publish", "--server=" + node.http(), "slash", "--", "-h");
+    expect(
+        "created channel c of topic slash", "channel", "create", "--token-file", token, "slash/c");
+    assertThat(json("channel", "describe", "slash/c").path("depth").asInt()).isEqualTo(1);
+    assertThat(lines("channel", "peek", "-n", "1", "slash/c")).anyMatch(it -> it.endsWith(" -h"));
+    assertThat(lines("channel", "config", "slash/c", "max-attempts=7"))
+        .anyMatch(line -> line.matches("max-attempts +7 .*"));
+    assertThat(herald("topic", "delete", "slash/c", "--yes")).isEqualTo(2);
+    assertThat(err.toString(UTF_8)).contains("this command takes no channel");
   }
 
   @Test
@@ -606,7 +622,9 @@ class AdminCommandsTest {
     lines("channel", "seek", "young", "c", "--to=end", "--yes");
     err.reset();
     assertThat(lines("channel", "seek", "young", "c", "--to=1h").get(0)).startsWith("1 replayed");
-    assertThat(err.toString(UTF_8)).contains("starting at the oldest");
+    assertThat(err.toString(UTF_8))
+        .containsOnlyOnce("starting at the oldest")
+        .contains("this delivers 1 message again, including any that were canceled");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.config.SettingTable;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
@@ -27,7 +28,16 @@ class HeraldCommandTest {
     assertThat(output("start --help").lines())
         .contains(
             "  --tcp-address=<host:port|path>  (default 0.0.0.0:4150)",
-            "  --cluster-seed=<host[:port]>");
+            "  --cluster-seed=<host[:port]>")
+        .anyMatch(line -> line.contains("--help-all"))
+        .hasSizeLessThan(90);
+    assertThat(output("start --help-all"))
+        .contains(SettingTable.all().stream().map(each -> "  --" + each.name() + "=").toList());
+  }
+
+  @Test
+  void theOverviewIsTheSameWithoutLoadingTheCommands() {
+    assertThat(output("--help")).isEqualTo(HeraldCommand.complete(System.out).getUsageMessage());
   }
 
   @Test

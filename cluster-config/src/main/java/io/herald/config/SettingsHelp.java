@@ -16,7 +16,23 @@ public final class SettingsHelp {
   private static final Pattern LINE =
       Pattern.compile("(.{1," + (WIDTH - INDENT.length()) + "}|\\S+)(?: |$)");
 
+  /** The settings that most nodes need, in the order in which a newcomer meets them. */
+  private static final String COMMON =
+      "data-path tcp-address http-address broadcast-address port-offset config log-level store"
+          + " cluster-address cluster-seed retention-age auth auth-file";
+
   private SettingsHelp() {}
+
+  /** The help for the common settings, and how to see the others. */
+  public static List<String> commonLines() {
+    List<String> lines = new ArrayList<>(List.of("Common settings:"));
+    for (String name : COMMON.split(" ", -1)) {
+      lines.addAll(lines(name, SettingTable.byName(name).orElseThrow()));
+    }
+    lines.add("");
+    lines.add("herald start --help-all lists all settings, including nsqd's flags.");
+    return lines;
+  }
 
   /** A heading for each group, followed by each setting's flag, default, range and description. */
   public static List<String> lines() {

@@ -341,7 +341,7 @@ public final class SettingsLoader {
               .map(near -> "did you mean --" + near + "?")
               .orElse(
                   program.isNode()
-                      ? "herald start --help lists all settings"
+                      ? "herald start --help-all lists all settings"
                       : program.word() + " --help lists all flags");
       return new SettingException("unknown flag --" + name + ": " + hint);
     }
@@ -399,7 +399,7 @@ public final class SettingsLoader {
           nearSetting(name)
               .flatMap(SettingTable::byName)
               .<String>map(near -> "did you mean " + near.environmentName() + "?")
-              .orElse("herald start --help lists all settings");
+              .orElse("herald start --help-all lists all settings");
       return new SettingException("unknown variable " + key + " (environment): " + hint);
     }
   }
@@ -465,7 +465,7 @@ public final class SettingsLoader {
       String hint =
           nearSetting(key)
               .map(near -> "did you mean " + ROOT + "." + near + "?")
-              .orElse("herald start --help lists all settings");
+              .orElse("herald start --help-all lists all settings");
       return new SettingException(
           "unknown key herald." + key + " (" + origin(value) + "): " + hint);
     }

@@ -75,7 +75,7 @@ class BadValuesTest {
       value = {
         "--tpc-address=x | unknown flag --tpc-address: did you mean --tcp-address?",
         "-max-rdy-cont 3 | unknown flag --max-rdy-cont: did you mean --max-rdy-count?",
-        "--frobnicate=1 | unknown flag --frobnicate: herald start --help lists all settings",
+        "--frobnicate=1 | unknown flag --frobnicate: herald start --help-all lists all settings",
         "start | unexpected argument 'start'; write settings as --name=value",
         "--lookup-tcp-address | --lookup-tcp-address (flag): needs a value: host:port with a port"
             + " from 0 to 65535 (0 picks a free port), or empty",

@@ -32,6 +32,9 @@ import picocli.CommandLine.Option;
 
 /** The NSQ utilities as {@code herald} subcommands, under their original names, and pubsub. */
 public final class Tools {
+  /** The class of {@code herald pubsub}, the only tool that the help lists. */
+  public static final Class<?> PUBSUB = PubsubCommand.class;
+
   private static final Map<String, Function<Console, Tool>> BY_NAME = new LinkedHashMap<>();
 
   static {
@@ -57,7 +60,7 @@ public final class Tools {
     return arguments.length > 0 && BY_NAME.containsKey(arguments[0]);
   }
 
-  /** The tool names shown in the help, short names first. */
+  /** The names of all tools. */
   public static List<String> names() {
     return List.copyOf(BY_NAME.keySet());
   }

@@ -22,13 +22,17 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code herald channel}: shows and changes channels through a node's HTTP API. */
-@Command(name = "channel", description = "Manage channels: list, create, peek, seek, ...")
+@Command(
+    name = "channel",
+    addMethodSubcommands = false,
+    description = "Manage channels: list, create, peek, seek, ...")
 public final class ChannelCommand extends CommandGroup {
   private static final String PLACES =
       "beginning, end, offset:N, id:ID or a time: " + TimeText.FORMS + ".";
 
   private final PrintStream out;
   private final Confirmation confirmation;
+  private boolean isBeforeOldest; // a command may send its position several times
 
   public ChannelCommand(PrintStream out, Confirmation confirmation) {
     this.out = out;
@@ -157,9 +161,12 @@ public final class ChannelCommand extends CommandGroup {
       if (!failure.isBeforeOldest()) {
         throw failure;
       }
-      spec.commandLine()
-          .getErr()
-          .println("herald: the topic has no messages that old; starting at the oldest one");
+      if (!isBeforeOldest) {
+        isBeforeOldest = true;
+        spec.commandLine()
+            .getErr()
+            .println("herald: the topic has no messages that old; starting at the oldest one");
+      }
       return node.change(target.with(name, "beginning"));
     }
   }
@@ -185,17 +192,33 @@ public final class ChannelCommand extends CommandGroup {
           boolean dryRun,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
-    RequestTarget target =
-        channel.subject().at("/channel/seek").with("dry_run", dryRun).with("partition", partition);
-    NodeResponses moved =
-        confirmation.change(
-            spec,
-            consent.isGiven(),
-            "seek",
-            channel.subject(),
-            target,
-            request -> position(node, request, "to", to));
+    RequestTarget target = channel.subject().at("/channel/seek").with("partition", partition);
+    NodeResponses moved = position(node, target.with("dry_run", true), "to", to);
+    String warning = rewindWarning(moved);
+    if (!warning.isEmpty()) {
+      confirmation.warn(spec, dryRun || consent.isGiven(), "rewind", channel.subject(), warning);
+    }
+    if (!dryRun) {
+      moved =
+          confirmation.change(
+              spec,
+              consent.isGiven(),
+              "seek",
+              channel.subject(),
+              target,
+              request -> position(node, request, "to", to));
+    }
     node.print(out, moved, Moved.class, Moved::plus, ChannelCommand::lines);
+  }
+
+  /** Says how many messages a seek delivers again; empty if there are none. */
+  private static String rewindWarning(NodeResponses preview) throws NodeException {
+    long replayed = preview.read(Moved.class).stream().mapToLong(Moved::replayed).sum();
+    return replayed == 0
+        ? ""
+        : "this delivers %s%s again, including any that were canceled, deferred or redriven"
+            .formatted(
+                preview.isComplete() ? "" : "at least ", TextTable.count(replayed, "message"));
   }
 
   private static List<String> lines(Moved moved) {

@@ -70,6 +70,19 @@ public final class Confirmation {
     }
   }
 
+  /**
+   * Warns of an action that destroys nothing but cannot be undone. At a terminal, the user must
+   * confirm it; a script only gets the warning on standard error.
+   */
+  void warn(CommandSpec spec, boolean given, String action, Subject subject, String warning)
+      throws NodeException {
+    if (given || terminal == null) {
+      spec.commandLine().getErr().println("herald: " + warning);
+    } else {
+      demand(spec, false, action, subject, warning);
+    }
+  }
+
   /** Sends a change to the nodes. */
   interface Sender {
     NodeResponses send(RequestTarget target) throws NodeException;

@@ -88,6 +88,11 @@ final class NodeClient {
     return nodes.get(current).url();
   }
 
+  /** Says that the server does not speak Herald's HTTP API. */
+  String notHerald() {
+    return node() + " is not the HTTP API of a Herald node" + Rejection.portHint(node());
+  }
+
   JsonNode get(RequestTarget target) throws NodeException {
     return json(send(target, "GET", new byte[0], TIMEOUT));
   }
@@ -96,7 +101,7 @@ final class NodeClient {
     try {
       return HeraldJson.MAPPER.readTree(body);
     } catch (IOException notJson) {
-      throw new NodeException(node() + " is not a Herald node: its response is not JSON", notJson);
+      throw new NodeException(notHerald(), notJson);
     }
   }
 
@@ -195,7 +200,7 @@ final class NodeClient {
     try {
       HttpURLConnection response = request(target, "POST", body, CHANGE_TIMEOUT);
       if (!new String(answer(response.getInputStream()), StandardCharsets.UTF_8).equals("OK")) {
-        throw new NodeException(node() + " is not a Herald node");
+        throw new NodeException(notHerald());
       }
       String id = response.getHeaderField("Herald-Message-Id");
       return new Published(
@@ -235,7 +240,7 @@ final class NodeClient {
     }
     int status = request.getResponseCode(); // -1 if it is not HTTP
     if (status < 0) {
-      throw new NodeException(node() + " is not a Herald node");
+      throw new NodeException(notHerald());
     }
     if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
       NodeException refusal =
@@ -317,6 +322,6 @@ final class NodeClient {
     }
     return failure instanceof SSLException secure
         ? node() + ": TLS failed: " + TlsFiles.explained(secure).getMessage()
-        : node() + " is not a Herald node (" + failure + ")";
+        : notHerald() + " (" + failure + ")";
   }
 }

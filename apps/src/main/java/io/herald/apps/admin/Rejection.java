@@ -38,12 +38,28 @@ final class Rejection {
       problem =
           "%s returned %d for %s%s"
               .formatted(node, status, target.path(), sentence.isEmpty() ? "" : ": " + sentence);
+      problem += status == 404 || status == 405 ? portHint(node) : "";
     } else {
       boolean isAboutRequest = List.of(400, 404, 409, 413).contains(status);
       problem = isAboutRequest ? sentence : node + ": " + sentence;
     }
     return NodeException.rejected(
         status, code, problem + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")"));
+  }
+
+  /**
+   * Points to the port that {@code --server} needs. A node's ports usually keep their last two
+   * digits, because {@code --port-offset} moves them by hundreds.
+   */
+  static String portHint(HostPort given) {
+    int hundreds = given.port() / 100 * 100;
+    return switch (given.port() - hundreds) {
+      case 51 -> "";
+      case 50, 60, 61, 71 ->
+          "; try --server=%s, the node's HTTP port"
+              .formatted(new HostPort(given.host(), hundreds + 51));
+      default -> "; --server needs the node's HTTP port, which is 4151 by default";
+    };
   }
 
   private static JsonNode json(byte[] body) {

@@ -10,6 +10,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.List;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
@@ -34,8 +35,34 @@ record Subject(String topic, String channel) {
   static final class OfChannel {
     @Mixin private OfTopic topic;
 
-    @Parameters(index = "1", paramLabel = "CHANNEL", description = "The channel.")
+    @Parameters(
+        index = "1",
+        paramLabel = "CHANNEL",
+        description = "The channel. TOPIC/CHANNEL also works, as one argument.")
     private String channel;
+
+    @Spec(Spec.Target.MIXEE)
+    void acceptSlash(CommandSpec command) {
+      command.preprocessor(
+          (reversed, spec, unused, info) -> {
+            splitFirstArgument(reversed, spec);
+            return false; // picocli goes on to parse the arguments
+          });
+    }
+
+    /** Splits TOPIC/CHANNEL. The value of an option, such as a path, may have a slash too. */
+    private static void splitFirstArgument(List<String> reversed, CommandSpec spec) {
+      int at = reversed.size() - 1;
+      while (at >= 0 && reversed.get(at).startsWith("-")) {
+        OptionSpec option = spec.optionsMap().get(reversed.get(at));
+        at -= 1 + (option == null ? 0 : option.arity().min());
+      }
+      String[] names = at < 0 ? new String[0] : reversed.get(at).split("/", -1);
+      if (names.length == 2) {
+        reversed.set(at, names[0]);
+        reversed.add(at, names[1]);
+      }
+    }
 
     Subject subject() {
       String ofTopic = topic.subject().topic();
@@ -56,7 +83,8 @@ record Subject(String topic, String channel) {
   /** A topic; throws ParameterException if the name is invalid. */
   static Subject topic(CommandSpec spec, String topic) {
     if (!TopicName.isValid(topic)) {
-      throw new ParameterException(spec.commandLine(), "TOPIC " + topic + ": a name" + RULE);
+      String hint = topic.contains("/") ? "; this command takes no channel" : "";
+      throw new ParameterException(spec.commandLine(), "TOPIC " + topic + ": a name" + RULE + hint);
     }
     return new Subject(topic, "");
   }

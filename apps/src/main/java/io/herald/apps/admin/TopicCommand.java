@@ -42,7 +42,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
 /** {@code herald topic}: shows and changes topics through a node's HTTP API. */
-@Command(name = "topic", description = "Manage topics: list, create, describe, ...")
+@Command(
+    name = "topic",
+    addMethodSubcommands = false,
+    description = "Manage topics: list, create, describe, ...")
 public final class TopicCommand extends CommandGroup {
   private static final int PARTITIONS_MAX = 1024;
 

@@ -121,7 +121,7 @@ public final class VerifyCommand implements Callable<Integer> {
     boolean isBalanced = true;
     for (JsonNode each : counts.byNode().values()) {
       if (!each.path("consistent").isBoolean()) {
-        throw new NodeException(node.client().node() + " is not a Herald node");
+        throw new NodeException(node.client().notHerald());
       }
       isBalanced &= each.path("consistent").asBoolean();
     }

@@ -59,6 +59,14 @@ class ConfirmationTest {
         .hasMessage("empty needs --yes without a terminal");
   }
 
+  @Test
+  void aWarningStopsAPersonButNotAScript() throws NodeException {
+    new Confirmation(null).warn(spec, false, "rewind", CHANNEL, "risky");
+    assertThatThrownBy(() -> typing("no").warn(spec, false, "rewind", CHANNEL, "risky"))
+        .isInstanceOf(NodeException.class);
+    assertThat(prompts).singleElement().asString().startsWith("risky; rewind channel archive");
+  }
+
   private Confirmation typing(String line) {
     return new Confirmation(
         prompt -> {

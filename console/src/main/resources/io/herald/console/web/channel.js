@@ -197,11 +197,13 @@ function sums(outcome) {
   return sum;
 }
 
+const REVIVED = 'That includes any that were canceled, deferred or redriven.';
+
 function sentence({replayed, skipped, to}, from) {
   const time = to ? 'the oldest stored message' : from.toLocaleTimeString([], {hour12: false});
-  if (skipped) return `This skips ${plural(skipped, 'unfinished message')} published before ${time}${replayed ? ` and redelivers ${count(replayed)}` : ''}.`;
+  if (skipped) return `This skips ${plural(skipped, 'unfinished message')} published before ${time}${replayed ? ` and redelivers ${count(replayed)}` : ''}.${replayed ? ` ${REVIVED}` : ''}`;
   return replayed
-    ? `This redelivers ${plural(replayed, 'message')}, starting from ${time}.`
+    ? `This redelivers ${plural(replayed, 'message')}, starting from ${time}. ${REVIVED}`
     : `Nothing has been finished since ${time}, so there is nothing to replay.`;
 }
 
