@@ -81,7 +81,7 @@ public final class Authenticator implements AutoCloseable {
 
   /** A checksum of {@code --auth} and the callers in effect, for comparing nodes; never 0. */
   public long checksum() {
-    return (file.map(CallerFile::checksum).orElse(0L) + auth().ordinal()) << 1 | 1;
+    return (file.map(CallerFile::checksum).orElse(0L) + auth().name().hashCode()) << 1 | 1;
   }
 
   /** See {@link CallerFile#isUnusable}. */
