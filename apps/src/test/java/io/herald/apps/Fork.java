@@ -16,7 +16,7 @@ import java.util.Optional;
 
 /** A process started by a test; its output and errors go to files. */
 final class Fork implements AutoCloseable {
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  static final Duration LIMIT = Duration.ofSeconds(60);
 
   private final Process process;
   private final Path out;

@@ -3,6 +3,7 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.journal.DataDirectory;
+import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -66,11 +67,11 @@ class SuperviseIT {
 
   @Test
   void aNodeWithoutEnoughMemorySaysWhatToRaise() throws Exception {
-    try (Fork herald = start("12m").awaitError()) {
-      assertThat(herald.errors())
-          .contains(
-              "herald: the node exited with code 3, because 12m of memory is not enough: raise"
-                  + " HERALD_HEAP; restarting it in 1 s");
+    String advice =
+        "herald: the node exited with code 3, because 12m of memory is not enough: raise"
+            + " HERALD_HEAP; restarting it in 1 s";
+    try (Fork herald = start("12m")) {
+      Await.until("the advice is printed", Fork.LIMIT, herald::errors, all -> all.contains(advice));
       herald.signal("TERM");
     }
   }
