@@ -24,7 +24,7 @@ fi
 answers=0 surplus= removed=
 for pod in 0 1 2; do
   export HERALD_SERVER="$SCHEME://$NAME-$pod.$DOMAIN:$PORT"
-  status=$(herald cluster status --json) || continue
+  status=$(herald cluster status --json) || [ $? = 4 ] || continue # 4 = it has a problem
   case $status in *'"nodes":[{'*) ;; *) continue ;; esac # it has not joined a cluster
   # Every address counts, wherever it is in the response.
   nodes=$(printf %s "$status" | grep -oE "$NAME-[0-9]+\.$NAME-nodes:4550") || continue

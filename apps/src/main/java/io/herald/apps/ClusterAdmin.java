@@ -155,7 +155,7 @@ final class ClusterAdmin {
     return new MemberResponse(
         profile.name(),
         node.endpoint(),
-        node.hasLeft() ? "away" : isLost ? "lost" : "up",
+        node.hasLeft() ? "away" : isLost ? "lost" : node.isReachable() ? "up" : "unreachable",
         isLost ? List.of() : List.of("broker"),
         !isLost && node.isReachable(),
         isLost ? "" : node.version(),

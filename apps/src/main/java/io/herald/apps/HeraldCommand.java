@@ -390,7 +390,7 @@ final class HeraldCommand implements Runnable {
     endings.put("0", "Success.");
     endings.put("1", "The node rejected the request or could not be reached; see standard error.");
     endings.put("2", "Invalid command line; no request was sent.");
-    endings.put("3", "Incomplete: some nodes did not respond or are loading; see standard error.");
+    endings.put("3", "Incomplete: some nodes or topics are unavailable; see standard error.");
     Stream.concat(Stream.of(line), line.getSubcommands().values().stream())
         .forEach(
             each ->

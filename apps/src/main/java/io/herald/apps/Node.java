@@ -76,6 +76,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -196,6 +197,7 @@ final class Node {
       if (isShared) {
         RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
       }
+      broker.servingPeers(this::servingPeers);
       cluster.exchange(broker.stats().traffic());
       settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
       settingsSync.serve(broker);
@@ -251,6 +253,21 @@ final class Node {
         store,
         Endpoint.parse(NodeActors.endpoint(system.address())),
         system.dispatchers().lookup(DispatcherSelector.blocking()));
+  }
+
+  /** The other nodes that are reachable, and that the lookup registry offers to clients. */
+  private Set<Endpoint> servingPeers() {
+    Set<String> listed =
+        lookup.producers().stream()
+            .map(node -> new Endpoint(node.broadcastAddress(), node.httpPort()).toString())
+            .collect(Collectors.toSet());
+    String self = cluster.self().endpoint();
+    return cluster.members().stream()
+        .filter(member -> member.isReachable() && listed.contains(member.profile().http()))
+        .map(ClusterView.Member::endpoint)
+        .filter(endpoint -> !endpoint.equals(self))
+        .map(Endpoint::parse)
+        .collect(Collectors.toSet());
   }
 
   private Settings settingsInEffect() {
@@ -832,6 +849,11 @@ final class Node {
         lookup.layout(topic).ifPresent(layout -> all.put(new TopicName(topic), specOf(layout)));
       }
       return all;
+    }
+
+    @Override
+    public Optional<TopicSpec> announcedSpec(TopicName topic) {
+      return lookup.layout(topic.value()).map(TopicAnnouncer::specOf);
     }
 
     private static TopicSpec specOf(TopicLayout layout) {

@@ -136,7 +136,8 @@ class AllNodesTest {
     assertThat(text("channel peek orders billing"))
         .containsSubsequence("first", "second", "third", "3 of 3 ready messages");
     assertThat(text("tail orders -n 3")).isEqualTo("first\nsecond\nthird\n");
-    assertThat(text("status --interval=0")).contains(http(0), http(1));
+    assertThat(herald("status", "--interval=0", "--json", "--server=" + http(0))).isIn(0, 4);
+    assertThat(out.toString(UTF_8)).contains(http(0), http(1));
   }
 
   @Test

@@ -147,7 +147,8 @@ final class NodeUnderTest {
             print,
             print,
             all);
-    assertThat(status).as(out.toString(UTF_8)).isZero();
+    int withWarnings = arguments[0].equals("status") ? 4 : 0;
+    assertThat(status).as(out.toString(UTF_8)).isIn(0, withWarnings);
     return out.toString(UTF_8);
   }
 

@@ -185,4 +185,22 @@ public interface Broker {
 
   /** The last failure, or empty if the node is healthy. */
   Optional<String> unhealthyReason();
+
+  /**
+   * The health in statistics: the {@link #unhealthyReason}, or any other reason why this node
+   * rejects every publish, such as a drain.
+   */
+  default Optional<String> rejectionReason() {
+    return unhealthyReason();
+  }
+
+  /**
+   * Why the statistics of all nodes together may omit topics or partitions, as far as this node can
+   * tell. It names no topic or node, so every caller may see it.
+   *
+   * @param topic the only topic of interest, if any
+   */
+  default Optional<String> incompleteReason(Optional<TopicName> topic) {
+    return Optional.empty();
+  }
 }

@@ -69,6 +69,7 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.persistence.archive.SegmentArchive;
@@ -83,6 +84,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -90,6 +92,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -125,6 +128,8 @@ public final class LocalBroker implements Broker {
 
   private static final Props ON_LOOP = DispatcherSelector.fromConfig(EventLoops.dispatcher(0));
 
+  private static final String STARTING = "this node is starting";
+
   private final ActorSystem<?> system;
   private final EventLoops loops;
   private final Settings settings;
@@ -141,6 +146,7 @@ public final class LocalBroker implements Broker {
   private final Publisher publisher;
   private final Publisher loopPublisher;
   private volatile int storedAtStart; // topics
+  private volatile Supplier<Set<Endpoint>> servingPeers = Set::of;
   private volatile CompletionStage<Done> recovered =
       CompletableFuture.completedFuture(Done.getInstance());
 
@@ -422,11 +428,14 @@ public final class LocalBroker implements Broker {
   }
 
   private CompletionStage<Done> loaded(TopicName topic) {
-    TopicStats known = stats.topics().get(topic);
-    boolean isMissing = known == null ? stats.isLoading() : known.isLoading();
-    return isMissing
+    return isPending(topic)
         ? within(shards.isShared() ? LOADING_LIMIT : ASK_TIMEOUT, ask(topic, new AwaitChannels()))
         : CompletableFuture.completedFuture(Done.getInstance());
+  }
+
+  private boolean isPending(TopicName topic) {
+    TopicStats known = stats.topics().get(topic);
+    return known == null ? stats.isLoading() : known.isLoading();
   }
 
   private CompletionStage<Done> caughtUp() {
@@ -673,6 +682,65 @@ public final class LocalBroker implements Broker {
   @Override
   public Optional<String> unhealthyReason() {
     return writeFailureReason().or(NodeActors.of(system)::lastProblem);
+  }
+
+  /** Sets the source of the cluster addresses of the other nodes that serve clients. */
+  public void servingPeers(Supplier<Set<Endpoint>> source) {
+    servingPeers = source;
+  }
+
+  @Override
+  public Optional<String> rejectionReason() {
+    return unhealthyReason()
+        .or(() -> Optional.ofNullable(directory.refusal()))
+        .or(
+            () ->
+                shards.isShared() && unserved(shards.all()).size() == shards.all().count()
+                    ? Optional.of(shards.isStarted() ? "no topic has a reachable leader" : STARTING)
+                    : Optional.empty());
+  }
+
+  @Override
+  public Optional<String> incompleteReason(Optional<TopicName> topic) {
+    if (!shards.isStarted() || shards.all().findAny().isEmpty()) {
+      return Optional.of(STARTING);
+    }
+    return leaderlessReason(topic).or(() -> unloadedReason(topic));
+  }
+
+  private Optional<String> leaderlessReason(Optional<TopicName> topic) {
+    if (!shards.isShared()) {
+      return Optional.empty();
+    }
+    IntStream needed =
+        topic
+            .flatMap(name -> shared.listener().announcedSpec(name).map(it -> shards.of(name, it)))
+            .orElseGet(shards::all);
+    List<Integer> unserved = unserved(needed);
+    if (unserved.isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Collections.disjoint(unserved, shards.unavailableShards())
+            ? "topics without a reachable leader are missing"
+            : "topics without a quorum are missing");
+  }
+
+  private List<Integer> unserved(IntStream among) {
+    Set<Endpoint> peers = servingPeers.get();
+    return among.filter(shard -> !shards.isServed(shard, peers)).boxed().toList();
+  }
+
+  private Optional<String> unloadedReason(Optional<TopicName> topic) {
+    Set<String> unreadable = shards.unreadableTopics();
+    if (topic.map(name -> unreadable.contains(name.value())).orElse(!unreadable.isEmpty())) {
+      return Optional.of("topics that cannot be read may be missing");
+    }
+    boolean isLoading =
+        topic.isPresent()
+            ? isPending(topic.get())
+            : stats.isLoading() || stats.topics().values().stream().anyMatch(TopicStats::isLoading);
+    return isLoading ? Optional.of("topics that are still loading are missing") : Optional.empty();
   }
 
   /**

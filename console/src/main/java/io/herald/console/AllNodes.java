@@ -27,8 +27,8 @@ import java.util.function.Supplier;
 /**
  * The nsqd API across all nodes. A request with {@code cluster=true} in its query is sent to every
  * relevant node on the caller's behalf. The response contains each node's response and lists the
- * nodes that did not respond, in which case its status is 207. With {@code node=HOST:PORT}, only
- * that node gets the request. The CLI uses this API.
+ * nodes that did not respond or know that topics are missing, in which case its status is 207. With
+ * {@code node=HOST:PORT}, only that node gets the request. The CLI uses this API.
  */
 public final class AllNodes {
   private static final String FOR_ALL = "cluster";
@@ -179,6 +179,15 @@ public final class AllNodes {
 
   private HttpResponse answer(Outcome outcome) {
     List<Problem> problems = new ArrayList<>(outcome.problems());
+    outcome
+        .answers()
+        .forEach(
+            (node, answer) -> {
+              if (answer.path("incomplete").isTextual()) {
+                problems.add(
+                    new Problem(node, Nodes.INCOMPLETE, answer.get("incomplete").asText()));
+              }
+            });
     problems.addAll(nodes.hidden());
     HttpResponse answer = Responses.json(new Outcome(outcome.answers(), problems));
     return problems.isEmpty() ? answer : answer.withStatus(StatusCodes.MULTI_STATUS);

@@ -17,6 +17,7 @@ import io.herald.console.NodeCounters.TopicCounters;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
+import io.herald.http.response.DiskUsage;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -35,7 +36,7 @@ import java.util.stream.Stream;
  * The counters of all nodes combined, with rates. Has no side effects.
  *
  * @param parts each node's part of the topics, by node name
- * @param problems the nodes that did not respond, whose data may be missing
+ * @param problems the nodes that did not respond, or that know of missing topics
  */
 record ClusterCounters(
     List<TopicRow> topics,
@@ -166,9 +167,10 @@ record ClusterCounters(
       return counts.value(STORED_BYTES);
     }
 
+    /** Negative if it is not known. */
     @JsonProperty
     long diskBytes() {
-      return counts.value(DISK_BYTES);
+      return DiskUsage.bytes(topic, storedBytes(), counts.value(DISK_BYTES), archivedBytes());
     }
 
     @JsonProperty
@@ -276,7 +278,6 @@ record ClusterCounters(
       long connections,
       Disk disk,
       String archiveError,
-      boolean isLoading,
       double publishedPerSecond,
       double finishedPerSecond) {
     private static NodeRow of(
@@ -299,7 +300,6 @@ record ClusterCounters(
           isLimited && !nodeCounters.archiveError().isEmpty()
               ? ArchiveStats.UNSPECIFIC_ERROR
               : nodeCounters.archiveError(),
-          nodeCounters.loading(),
           isKnown ? topics.stream().mapToDouble(TopicRow::publishedPerSecond).sum() : UNKNOWN,
           isKnown ? topics.stream().mapToDouble(TopicRow::finishedPerSecond).sum() : UNKNOWN);
     }
@@ -315,6 +315,7 @@ record ClusterCounters(
     Map<String, TopicRow> topics = new LinkedHashMap<>(); // Herald nodes list them sorted by name
     Map<String, List<TopicRow>> parts = new LinkedHashMap<>();
     List<NodeRow> nodes = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>(gathered.problems());
     gathered
         .answers()
         .forEach(
@@ -323,10 +324,13 @@ record ClusterCounters(
               parts.put(node.name(), here);
               here.forEach(topic -> topics.merge(topic.topic(), topic, TopicRow::plus));
               nodes.add(NodeRow.of(node, seen, here, isLimited));
+              if (!seen.now().incomplete().isEmpty()) {
+                problems.add(new Problem(node.name(), Nodes.INCOMPLETE, seen.now().incomplete()));
+              }
             });
     List<TopicRow> byName = new ArrayList<>(topics.values());
     byName.sort(Comparator.comparing(TopicRow::topic));
-    return new ClusterCounters(byName, parts, nodes, gathered.problems());
+    return new ClusterCounters(byName, parts, nodes, problems);
   }
 
   private static List<TopicRow> rows(Node node, Observation seen, Predicate<String> maySee) {

@@ -161,8 +161,7 @@ final class CounterPoller {
   }
 
   private static Moment own(Broker broker) {
-    String health = broker.unhealthyReason().map(reason -> "NOK - " + reason).orElse("OK");
-    return new Moment(NodeCounters.of(broker.stats(), health), System.nanoTime(), 0);
+    return new Moment(NodeCounters.of(broker), System.nanoTime(), 0);
   }
 
   private static Moment moment(Node node, Nodes.Reply reply) {
@@ -175,7 +174,10 @@ final class CounterPoller {
     long rows =
         nodeCounters.topics().stream().mapToLong(topic -> 1L + topic.channels().size()).sum();
     long bytes =
-        rows * ROW_BYTES + nodeCounters.version().length() + nodeCounters.health().length();
+        rows * ROW_BYTES
+            + nodeCounters.version().length()
+            + nodeCounters.health().length()
+            + nodeCounters.incomplete().length();
     reply.memory().take(bytes);
     return new Moment(nodeCounters, System.nanoTime(), bytes);
   }

@@ -10,6 +10,7 @@ import io.herald.console.ClusterCounters.NodeRow;
 import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.DiskUsage;
 import io.herald.http.response.MemberResponse;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
@@ -25,6 +26,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /** Finds problems that need an operator's attention, most urgent first. Has no side effects. */
 final class HealthAlerts {
@@ -33,12 +35,6 @@ final class HealthAlerts {
 
   /** How many items of one kind are listed by name; the rest are only counted. */
   private static final int NAMED_MAX = 3;
-
-  /**
-   * A disk is reported as low when its free space is below this multiple of the threshold at which
-   * finished messages are deleted early.
-   */
-  private static final int DISK_FACTOR = 2;
 
   /** Timeouts are reported only if there is more than one per this many finished messages. */
   private static final int TIMEOUTS_ONE_IN = 100;
@@ -91,19 +87,7 @@ final class HealthAlerts {
               topic(topic), "The consistency check failed for %s: run herald verify %1$s.", topic));
     }
     cluster.replicationAlerts().forEach(text -> found.add(urgent(NODES, "%s", text)));
-    Set<String> silent = new HashSet<>();
-    for (Problem each : snapshot.problems()) {
-      silent.add(each.node());
-      String name = names.getOrDefault(each.node(), each.node());
-      found.add(urgent(NODES, "Node %s is not responding: %s.", name, each.message()));
-    }
-    members.stream()
-        .filter(member -> !silent.contains(member.httpAddress())) // already reported
-        .forEach(member -> addMember(member, found));
-
-    for (NodeRow node : snapshot.nodes()) {
-      addNode(node, names.getOrDefault(node.node(), node.node()), found);
-    }
+    addNodes(snapshot, members, names, found);
     List<ChannelRow> channels =
         snapshot.topics().stream().flatMap(topic -> topic.channels().stream()).toList();
     channels.stream()
@@ -204,40 +188,62 @@ final class HealthAlerts {
         .ifPresent(oldest -> found.add(old(oldest, now)));
   }
 
-  private static void addMember(MemberResponse member, List<Alert> found) {
-    String name = member.displayName();
-    String status = member.status();
-    if (!member.reachable()) {
-      String what =
-          switch (status) {
-            case "lost" -> "has crashed or is cut off from the cluster";
-            case "away" -> "is not running";
-            default -> "is unreachable from the other nodes";
-          };
-      found.add(urgent(NODES, "Node %s %s.", name, what));
+  /** Adds each node that is down or unhealthy, and once each reason why topics are missing. */
+  private static void addNodes(
+      ClusterCounters snapshot,
+      List<MemberResponse> members,
+      Map<String, String> names,
+      List<Alert> found) {
+    Set<String> down = new HashSet<>();
+    for (MemberResponse member : members) {
+      if (!member.reachable()) {
+        down.add(member.httpAddress());
+        String name = names.getOrDefault(member.httpAddress(), member.address());
+        found.add(urgent(NODES, "%s", member.absence(name)));
+      }
+    }
+    Set<String> reasons = new HashSet<>();
+    for (Problem each : snapshot.problems()) {
+      String name = names.getOrDefault(each.node(), each.node());
+      if (each.hasResponded() && reasons.add(each.message())) {
+        String path = Paths.node(each.node());
+        found.add(
+            other(path, "The numbers are incomplete. Node %s reports: %s.", name, each.message()));
+      } else if (!each.hasResponded() && !down.contains(each.node())) {
+        found.add(urgent(NODES, "Node %s is not responding: %s.", name, each.message()));
+      }
+    }
+    for (NodeRow node : snapshot.nodes()) {
+      addNode(node, names.getOrDefault(node.node(), node.node()), snapshot.topics(), found);
     }
   }
 
-  private static void addNode(NodeRow node, String name, List<Alert> found) {
+  private static void addNode(NodeRow node, String name, List<TopicRow> topics, List<Alert> found) {
     String path = Paths.node(node.node());
     if (!node.health().equals("OK")) {
       String reason = node.health().replace("NOK - ", "");
       found.add(urgent(path, "Node %s is unhealthy: %s.", name, reason));
-    }
-    if (node.isLoading()) {
-      found.add(other(path, "Node %s is still loading topics, which are not shown yet.", name));
     }
     if (!node.archiveError().isEmpty()) {
       found.add(urgent(path, "Node %s has an archive error: %s.", name, node.archiveError()));
     }
     long free = node.disk().freeBytes();
     long min = node.disk().minFreeBytes();
-    if (free < DISK_FACTOR * min) {
-      String sentence = "Node %s has only %,d MiB of disk space left.";
+    if (DiskUsage.isLow(free, min)) {
+      String largest =
+          DiskUsage.largest(topics, TopicRow::diskBytes).stream()
+              .map(
+                  each ->
+                      String.format(
+                          Locale.ROOT, "%s (%,d MiB)", each.topic(), each.diskBytes() >> 20))
+              .collect(Collectors.joining(", "));
+      String sentence =
+          String.format(
+              Locale.ROOT, "Node %s has only %,d MiB of disk space left.", name, free >> 20);
+      String text = largest.isEmpty() ? sentence : sentence + " Largest topics: " + largest + ".";
       found.add(
-          free < min
-              ? urgent(path, sentence, name, free >> 20)
-              : other(path, sentence, name, free >> 20));
+          new Alert(
+              free < min, text, largest.isEmpty() ? path : "topics?sort=size&descending=true"));
     }
   }
 

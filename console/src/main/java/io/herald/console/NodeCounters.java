@@ -5,6 +5,7 @@ import static io.herald.broker.stats.Count.BLOCKED_DEPTH;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.Broker;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
@@ -14,6 +15,7 @@ import io.herald.config.HeraldVersion;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
 
 /**
@@ -24,7 +26,7 @@ import java.util.function.Function;
  *
  * @param startTime when the node started, in Unix seconds
  * @param archiveError why requests to the archive are failing; empty if they are not
- * @param loading whether stored topics may be missing
+ * @param incomplete why topics may be missing; empty if none are
  */
 record NodeCounters(
     String version,
@@ -34,10 +36,11 @@ record NodeCounters(
     Connections connections,
     Disk disk,
     String archiveError,
-    boolean loading) {
+    String incomplete) {
   NodeCounters {
     version = version == null ? "" : version;
     archiveError = archiveError == null ? "" : archiveError;
+    incomplete = incomplete == null ? "" : incomplete;
     health = health == null ? "OK" : health;
     topics = named(topics, TopicCounters::topicName);
     connections = connections == null ? new Connections(0) : connections;
@@ -132,16 +135,18 @@ record NodeCounters(
     }
   }
 
-  static NodeCounters of(BrokerStats stats, String health) {
+  static NodeCounters of(Broker broker) {
+    String incomplete = broker.incompleteReason(Optional.empty()).orElse("");
+    BrokerStats stats = broker.stats();
     DiskStats disk = stats.disk();
     return new NodeCounters(
         HeraldVersion.NSQ_VERSION,
-        health,
+        broker.rejectionReason().map(reason -> "NOK - " + reason).orElse("OK"),
         stats.startedAt().getEpochSecond(),
         stats.loadedTopics().stream().map(TopicCounters::of).toList(),
         new Connections(stats.connectionCounters().open()),
         new Disk(disk.freeBytes(), disk.minFreeBytes()),
         stats.archive().error().orElse(""),
-        stats.isLoading());
+        incomplete);
   }
 }

@@ -50,6 +50,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The nodes that the console shows: this one, the other nodes of the cluster, and registered nsqds.
@@ -69,6 +70,9 @@ final class Nodes {
 
   /** The error code for a node that is not responding. */
   static final String SILENT = "NODE_UNAVAILABLE";
+
+  /** The code for a node that has responded, but knows that topics may be missing. */
+  static final String INCOMPLETE = "INCOMPLETE";
 
   private static final int FORBIDDEN = 403;
 
@@ -169,6 +173,11 @@ final class Nodes {
     /** A node that is not responding. */
     Problem(String node, String message) {
       this(node, SILENT, message);
+    }
+
+    /** Whether the node has responded, so that the problem is about what it could not report. */
+    boolean hasResponded() {
+      return code.equals(INCOMPLETE);
     }
   }
 
@@ -329,7 +338,31 @@ final class Nodes {
               false,
               heralds.contains(name)));
     }
+    unregistered().forEach(node -> byName.putIfAbsent(node.name(), node));
     return List.copyOf(byName.values());
+  }
+
+  /**
+   * The independent nodes of the cluster that the registry does not list, because they are down,
+   * starting or stopping. Any topic may be on them, so no result is complete without them.
+   */
+  private List<Node> unregistered() {
+    if (!haveOwnTopics() || isAlone) {
+      return List.of();
+    }
+    ClusterResponse cluster = place.cluster().get();
+    Set<String> listed = place.directory().producers().stream().map(Nodes::name).collect(toSet());
+    return cluster.members().stream()
+        .filter(member -> !member.address().equals(cluster.self()))
+        .map(MemberResponse::httpAddress)
+        .filter(name -> name.matches(".+:[1-9][0-9]*") && !listed.contains(name))
+        .filter(name -> isStandalone() || !name.equals(self().name()))
+        .map(Endpoint::parse)
+        .map(
+            at ->
+                new Node(
+                    at.toString(), at.host(), at.port(), HeraldVersion.NSQ_VERSION, false, true))
+        .toList();
   }
 
   /** The node with this name, or 404. */
@@ -345,8 +378,8 @@ final class Nodes {
   }
 
   /**
-   * The nodes to query or change for a topic: the ones that have it, or only this node if the store
-   * is shared.
+   * The nodes to query or change for a topic: the ones that have or may have it, or only this node
+   * if the store is shared.
    */
   List<Node> of(String topic) {
     Set<String> holders = holders(topic);
@@ -355,9 +388,9 @@ final class Nodes {
             .filter(node -> holders.contains(node.name()) || !hasOwnTopics(node))
             .filter(node -> hasOwnTopics(node) || node.equals(self()))
             .toList();
-    return nodes.isEmpty()
-        ? List.of(self())
-        : nodes; // this node gives the best error for an invalid name
+    // This node gives the best error for an invalid name.
+    Stream<Node> known = nodes.isEmpty() ? Stream.of(self()) : nodes.stream();
+    return Stream.concat(known, unregistered().stream()).distinct().toList();
   }
 
   /** All Herald nodes that can be queried. */

@@ -12,8 +12,10 @@ import io.herald.console.Nodes.Reply;
 import io.herald.http.response.Responses;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /**
  * Handles {@code /stats?topic=T} on a node that serves the topic but runs none of its partitions,
@@ -27,6 +29,8 @@ final class OwnerStats {
   private static final String TOPICS = "\nTopics:";
   private static final String NO_TOPICS = TOPICS + " None\n";
   private static final String PRODUCERS = "\nProducers:";
+
+  private static final String SILENT_OWNER = "partitions on unresponsive nodes are missing";
 
   private OwnerStats() {}
 
@@ -68,6 +72,12 @@ final class OwnerStats {
         topics.forEach(topic -> all.add(owner.getKey().mark(topic)));
       }
     }
+    Stream.concat(
+            owners.problems().stream().map(any -> SILENT_OWNER),
+            owners.answers().values().stream().map(it -> it.json().path("incomplete").textValue()))
+        .filter(Objects::nonNull)
+        .findFirst()
+        .ifPresent(reason -> own.put("incomplete", reason));
     return Responses.json(own);
   }
 
@@ -79,6 +89,8 @@ final class OwnerStats {
         topics.append(text, text.indexOf(TOPICS) + TOPICS.length(), text.lastIndexOf(PRODUCERS));
       }
     }
-    return Responses.text(topics.isEmpty() ? own : own.replace(NO_TOPICS, TOPICS + topics));
+    String notice = owners.problems().isEmpty() ? "" : "\nIncomplete: " + SILENT_OWNER + "\n";
+    return Responses.text(
+        own.replace(NO_TOPICS, notice + (topics.isEmpty() ? NO_TOPICS : TOPICS + topics)));
   }
 }

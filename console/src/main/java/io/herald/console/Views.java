@@ -30,6 +30,7 @@ import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -66,7 +67,9 @@ final class Views {
           "in_flight", Comparator.comparingLong(TopicRow::inFlight),
           "deferred", Comparator.comparingLong(TopicRow::deferred),
           "consumers", Comparator.comparingInt(TopicRow::consumers),
-          "stored", Comparator.comparingLong(TopicRow::storedBytes));
+          "size",
+              Comparator.comparingLong(TopicRow::diskBytes)
+                  .thenComparingLong(TopicRow::storedBytes));
 
   private final Nodes nodes;
   private final MessageViews messageViews;
@@ -322,7 +325,10 @@ final class Views {
   private List<Unseen> unseen(ClusterCounters snapshot, ConsoleUser user) {
     Set<String> seen = snapshot.topics().stream().map(TopicRow::topic).collect(Collectors.toSet());
     Set<String> silent =
-        snapshot.problems().stream().map(Problem::node).collect(Collectors.toSet());
+        snapshot.problems().stream()
+            .filter(each -> !each.hasResponded())
+            .map(Problem::node)
+            .collect(Collectors.toSet());
     silent.addAll(lost());
     List<String> listed = nodes.topics();
     user.memory().take((long) listed.size() * ROW_BYTES);
@@ -443,25 +449,39 @@ final class Views {
     return snapshot.topics().stream()
         .filter(each -> each.topic().equals(name))
         .findFirst()
-        .orElseThrow(() -> missing(snapshot, name));
+        .orElseThrow(() -> hidden(snapshot, name, name).orElseGet(() -> missing(name)));
   }
 
-  /** The problems of the nodes that host part of a topic. */
+  /** The problems that may hide part of a topic. */
   private List<Problem> of(String topic, List<Problem> problems) {
-    Set<String> holders = nodes.holders(topic);
-    return problems.stream().filter(each -> holders.contains(each.node())).toList();
+    Set<String> holders = new HashSet<>(nodes.holders(topic));
+    nodes.of(topic).forEach(node -> holders.add(node.name()));
+    return problems.stream()
+        .filter(each -> each.hasResponded() || holders.contains(each.node()))
+        .toList();
   }
 
   /**
-   * The error for a topic that no node reports: it does not exist, or its nodes are not responding.
+   * The error for a topic or channel that may only seem not to exist; empty if nothing hides it.
    */
-  private HttpError missing(ClusterCounters snapshot, String topic) {
-    List<Problem> silent = of(topic, snapshot.problems());
-    if (!silent.isEmpty()) {
-      Problem first = silent.get(0);
-      String text = "%s is on node %s, which is not responding: %s";
-      return new HttpError(502, Nodes.SILENT, text.formatted(topic, first.node(), first.message()));
-    }
+  private Optional<HttpError> hidden(ClusterCounters snapshot, String topic, String name) {
+    return of(topic, snapshot.problems()).stream()
+        .findFirst()
+        .map(
+            first -> {
+              String text =
+                  first.hasResponded()
+                      ? "%s cannot be shown now; node %s reports: %s"
+                      : nodes.holders(topic).contains(first.node())
+                          ? "%s is on node %s, which is not responding: %s"
+                          : "%s may be on node %s, which is not responding: %s";
+              return new HttpError(
+                  502, Nodes.SILENT, text.formatted(name, first.node(), first.message()));
+            });
+  }
+
+  /** The error for a topic that no node reports, although nothing is known to hide it. */
+  private HttpError missing(String topic) {
     String holders = String.join(" or ", holders(topic));
     if (nodes.topics().contains(topic) && !holders(topic).isEmpty()) {
       String text = "%s may be on node %s, which is not responding or has not loaded it yet";
@@ -513,7 +533,10 @@ final class Views {
               clients.sort(order(sort, isDescending));
               return new ChannelPage(
                   row(row(snapshot, topic), channel)
-                      .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
+                      .orElseThrow(
+                          () ->
+                              hidden(snapshot, topic, topic + "/" + channel)
+                                  .orElseGet(() -> new HttpError(404, "CHANNEL_NOT_FOUND"))),
                   Count.CHANNEL_COUNTERS.stream().map(Count::label).toList(),
                   nsqds(topic),
                   parts(snapshot, topic, channel),
@@ -521,7 +544,7 @@ final class Views {
                   clients.size(),
                   clients.stream().skip(offset).limit(limit).toList(),
                   latencies(now(stats), found),
-                  of(topic, now(stats).problems()));
+                  of(topic, snapshot.problems()));
             });
   }
 

@@ -56,7 +56,7 @@ class ClusterCountersTest {
 
   private static NodeCounters node(TopicCounters... topics) {
     return new NodeCounters(
-        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", false);
+        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", "");
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
@@ -158,7 +158,19 @@ class ClusterCountersTest {
             topic("late", 10, 1, 0));
     MemberResponse lost =
         new MemberResponse(
-            "n2", "two:2551", "up", List.of(), false, "", "", "two:4151", "", "", 0, 0, List.of());
+            "n2",
+            "two:2551",
+            "lost",
+            List.of(),
+            false,
+            "",
+            "",
+            "two:4151",
+            "",
+            "",
+            0,
+            0,
+            List.of());
 
     List<Alert> concerns =
         HealthAlerts.of(
@@ -173,7 +185,7 @@ class ClusterCountersTest {
         .extracting(Alert::text)
         .containsExactly(
             "The consistency check failed for odd: run herald verify odd.",
-            "Node n2 is not responding: no response within 3 s.",
+            "Node n2 is lost: it has crashed or is cut off from the cluster.",
             "orders/ch has 8,000 messages and no consumer.",
             "late/ch has 1 message and no consumer.");
     assertThat(concerns.get(2).path()).isEqualTo("topics/orders/ch");
@@ -218,7 +230,7 @@ class ClusterCountersTest {
   @Test
   void anUnhealthyNodeIsNamedWithItsReason() {
     assertThat(
-            concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null, "", false))
+            concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null, "", ""))
                 .text())
         .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
   }
@@ -279,28 +291,43 @@ class ClusterCountersTest {
   void lowDiskSpaceIsUrgentOnceMessagesAreDeletedEarly() {
     NodeCounters low =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "", false);
+            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "", "");
     NodeCounters full =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "", false);
+            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "", "");
     assertThat(concerns(low).isUrgent()).isFalse();
     assertThat(concerns(full).isUrgent()).isTrue();
     assertThat(concerns(full).text()).isEqualTo("Node one:4151 has only 1 MiB of disk space left.");
   }
 
   @Test
+  void aLowDiskNamesTheTopicsThatAreLargestOnDisk() {
+    TopicCounters compressed = topic("logs", 0, 0, 0);
+    compressed.counts().set(Count.STORED_BYTES, 900 << 20);
+    compressed.counts().set(Count.DISK_BYTES, 9 << 20);
+    TopicCounters plain = topic("photos", 0, 0, 0);
+    plain.counts().set(Count.STORED_BYTES, 50 << 20);
+    plain.counts().set(Count.DISK_BYTES, 50 << 20);
+    List<TopicCounters> topics = List.of(compressed, plain, topic("remote", 0, 0, 0));
+    NodeCounters low = new NodeCounters("", "OK", 0, topics, null, new Disk(3, 2), "", "");
+    assertThat(concerns(low).text()).endsWith("Largest topics: photos (50 MiB), logs (9 MiB).");
+  }
+
+  @Test
   void aFailingArchiveIsUrgent() {
     Alert alert =
-        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", false));
+        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", ""));
     assertThat(alert.isUrgent()).isTrue();
     assertThat(alert.text()).isEqualTo("Node one:4151 has an archive error: access denied.");
   }
 
   @Test
   void aLoadingNodeIsReported() {
-    Alert alert = concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "", true));
+    Alert alert =
+        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "", "topics are loading"));
     assertThat(alert.isUrgent()).isFalse();
-    assertThat(alert.text()).startsWith("Node one:4151 is still loading topics");
+    assertThat(alert.text())
+        .isEqualTo("The numbers are incomplete. Node one:4151 reports: topics are loading.");
   }
 
   private static Alert concerns(NodeCounters node) {

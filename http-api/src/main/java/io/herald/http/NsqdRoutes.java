@@ -270,7 +270,7 @@ public final class NsqdRoutes implements HttpSite {
 
   private String health(Exchange exchange) {
     return broker
-        .unhealthyReason()
+        .rejectionReason()
         .map(reason -> "NOK - " + exchange.disclosed(reason))
         .orElse("OK");
   }
@@ -301,11 +301,14 @@ public final class NsqdRoutes implements HttpSite {
     return broker
         .counted(view.named())
         .thenApplyAsync(
-            done ->
-                isJson
-                    ? Responses.json(StatsView.StatsJson.write(view, health(exchange)))
-                    : Responses.text(
-                        StatsView.StatsText.write(view, health(exchange), NodeClock.instant())),
+            done -> {
+              String health = health(exchange);
+              Optional<String> incomplete = broker.incompleteReason(view.named());
+              return isJson
+                  ? Responses.json(StatsView.StatsJson.write(view, health, incomplete))
+                  : Responses.text(
+                      StatsView.StatsText.write(view, health, incomplete, NodeClock.instant()));
+            },
             exchange.account());
   }
 

@@ -154,17 +154,20 @@ record StatsView(
 
   /** /stats?format=json: nsqd's fields, names and order (nsqd, stats.go and client_v2.go). */
   record StatsJson(StatsView view, JsonGenerator json) {
-    static byte[] write(StatsView view, String health) {
-      return HeraldJson.write(json -> new StatsJson(view, json).write(health));
+    static byte[] write(StatsView view, String health, Optional<String> incomplete) {
+      return HeraldJson.write(json -> new StatsJson(view, json).write(health, incomplete));
     }
 
-    private void write(String health) throws IOException {
+    private void write(String health, Optional<String> incomplete) throws IOException {
       json.writeStartObject();
       json.writeStringField("version", HeraldVersion.NSQ_VERSION);
       json.writeStringField("health", health);
       json.writeNumberField("start_time", view.stats().startedAt().getEpochSecond());
       if (view.stats().isLoading()) {
         json.writeBooleanField("loading", true);
+      }
+      if (incomplete.isPresent()) {
+        json.writeStringField("incomplete", incomplete.get());
       }
       writeArray("topics", view.topics(), this::writeTopic);
       if (view.includeMemory()) {
@@ -404,22 +407,20 @@ record StatsView(
   record StatsText(StatsView view, Instant now, ResponseBuffer out) {
     private static final long NANOS_OF_MINUTE = 60_000_000_000L;
 
-    static byte[] write(StatsView view, String health, Instant now) {
+    static byte[] write(StatsView view, String health, Optional<String> incomplete, Instant now) {
       try (ResponseBuffer out = new ResponseBuffer()) {
-        new StatsText(view, now, out).write(health);
+        new StatsText(view, now, out).write(health, incomplete);
         return out.toByteArray();
       }
     }
 
-    private void write(String health) {
+    private void write(String health, Optional<String> incomplete) {
       Instant start = view.stats().startedAt();
       line("nsqd v%s (Herald %s)", HeraldVersion.NSQ_VERSION, HeraldVersion.HERALD_VERSION);
       line("start_time %s", start.truncatedTo(ChronoUnit.SECONDS));
       line("uptime %s", goText(Duration.between(start, now)));
       line("\nHealth: %s", health);
-      if (view.stats().isLoading()) {
-        line("\nLoading: some stored topics are not listed yet");
-      }
+      incomplete.ifPresent(reason -> line("\nIncomplete: %s", reason));
       if (view.includeMemory()) {
         line("\nMemory:");
         MemoryStats.read().forEach((name, value) -> line("   %-25s\t%d", name, value));

@@ -70,15 +70,7 @@ public final class ChannelCommand extends CommandGroup {
                 "PAUSED",
                 "ORDER BY")
             .optional("ORDER BY");
-    node.print(
-        out,
-        Map.of("channels", traffic.channels()),
-        rows.isEmpty() ? List.of("no channels") : table.lines());
-    if (subject == null) {
-      traffic.responses().requireAllTopics();
-    } else {
-      traffic.responses().requireAll();
-    }
+    node.printList(out, traffic.responses(), "channels", traffic.channels(), table.lines());
   }
 
   private record Listed(String name, @JsonUnwrapped Traffic.Channel channel) {}

@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
+import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -31,17 +32,43 @@ public final class ClusterCommand extends CommandGroup {
 
   @Command(
       name = "status",
-      description = "Show the nodes, Raft groups and replica moves of a cluster.")
-  void status(
+      description = {
+        "Show the nodes, Raft groups and replica moves of a cluster.",
+        "The exit status is 4 if there is a problem, such as a node that is down."
+      })
+  int status(
       @Mixin HttpOptions node, @Option(names = "--json", description = "Print JSON.") boolean json)
       throws NodeException {
     NodeClient client = node.client();
     JsonNode answer = client.get(RequestTarget.of("/cluster"));
+    ClusterResponse cluster = client.read(answer, ClusterResponse.class);
+    List<String> problems = cluster.alerts();
+    if (problems.isEmpty()) {
+      problems = unreadiness(client, cluster);
+    }
     if (json) {
       out.println(answer);
-      return;
+      problems.forEach(
+          problem -> spec.commandLine().getErr().println("herald: " + Printable.of(problem)));
+    } else {
+      new ClusterText(cluster, problems).lines().forEach(out::println);
     }
-    new ClusterText(client.read(answer, ClusterResponse.class)).lines().forEach(out::println);
+    return problems.isEmpty() ? 0 : NodeException.PROBLEMS;
+  }
+
+  /** A node that is starting or has lost its store may list a cluster that looks healthy. */
+  private static List<String> unreadiness(NodeClient client, ClusterResponse cluster)
+      throws NodeException {
+    try {
+      var unused = client.get(RequestTarget.of("/ready").with("access", "w"));
+      return List.of();
+    } catch (NodeException failure) {
+      if (!failure.isUnavailable()) {
+        throw failure;
+      }
+      String reason = cluster.withNames(failure.getMessage().replace(client.node() + ": ", ""));
+      return List.of("Node %s is not ready: %s.".formatted(cluster.nameOf(cluster.self()), reason));
+    }
   }
 
   @Command(

@@ -2,7 +2,6 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.herald.cluster.membership.ClusterLayout;
-import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
@@ -16,17 +15,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The output of {@code herald cluster status}. Healthy replicas get no separate rows. */
-record ClusterText(ClusterResponse cluster) {
+record ClusterText(ClusterResponse cluster, List<String> problems) {
   private record StoreRow(
       String name,
       String zone,
-      NodeState state,
       long replicas,
       long leads,
       long freeBytes,
       Optional<Duration> silent) {}
 
-  private record NodeRow(@JsonUnwrapped MemberResponse member, boolean inSync) {}
+  private record NodeRow(
+      String node, String state, @JsonUnwrapped MemberResponse member, boolean inSync) {}
 
   private record GroupRow(
       int group,
@@ -44,14 +43,20 @@ record ClusterText(ClusterResponse cluster) {
     TextTable members =
         TextTable.of(
             cluster.members().stream()
-                .map(member -> new NodeRow(member, member.allReplicasInSync()))
+                .map(
+                    member ->
+                        new NodeRow(
+                            cluster.nameOf(member.address()),
+                            cluster.stateOf(member),
+                            member,
+                            member.allReplicasInSync()))
                 .toList());
     lines.addAll(members.only(columns()).lines());
     List<List<String>> sections = new ArrayList<>();
     sections.add(
         members
             .only(
-                "NAME",
+                "NAME=NODE",
                 "TCP=TCP ADDRESS",
                 "HTTP=HTTP ADDRESS",
                 "LOOKUP=LOOKUP HTTP ADDRESS",
@@ -59,13 +64,13 @@ record ClusterText(ClusterResponse cluster) {
             .lines());
     sections.add(
         TextTable.of(cluster.nodes().stream().map(this::storeRow).toList())
-            .only("NAME", "ZONE", "STATE", "REPLICAS", "LEADS", "DISK FREE=FREE BYTES", "SILENT")
+            .only("NAME", "ZONE", "REPLICAS", "LEADS", "DISK FREE=FREE BYTES", "SILENT")
             .filled()
             .lines());
     sections.add(TextTable.of(cluster.groups().stream().map(this::groupRow).toList()).lines());
     sections.add(
         TextTable.of(cluster.groups().stream().flatMap(this::replicaRows).toList()).lines());
-    cluster.replicationAlerts().forEach(alert -> sections.add(TextTable.wrapped(alert)));
+    problems.forEach(alert -> sections.add(TextTable.wrapped(alert)));
     for (List<String> section : sections) {
       if (!section.isEmpty()) {
         lines.add("");
@@ -76,7 +81,7 @@ record ClusterText(ClusterResponse cluster) {
   }
 
   private String[] columns() {
-    return Stream.of("NAME", "ADDRESS", "STATUS", "REACHABLE", "PARTITIONS", "LOAD", "IN SYNC")
+    return Stream.of("NAME=NODE", "ADDRESS", "STATUS=STATE", "PARTITIONS", "LOAD", "IN SYNC")
         .filter(column -> !cluster.groups().isEmpty() || !column.equals("IN SYNC"))
         .toArray(String[]::new);
   }
@@ -86,7 +91,6 @@ record ClusterText(ClusterResponse cluster) {
     return new StoreRow(
         cluster.nameOf(address),
         node.zone(),
-        node.state(),
         cluster.groups().stream().filter(group -> group.isOn(address)).count(),
         cluster.groups().stream()
             .flatMap(group -> group.leader().stream())
@@ -109,8 +113,14 @@ record ClusterText(ClusterResponse cluster) {
             .map(ReplicaSummary::term),
         group.failuresTolerated(),
         group.voters().stream()
-            .map(each -> cluster.nameOf(each.address()) + (each.online() ? "" : " (offline)"))
+            .map(each -> cluster.nameOf(each.address()) + absence(each))
             .collect(Collectors.joining(", ")));
+  }
+
+  /** A replica shows the status of its node, unless that node runs without it. */
+  private String absence(ClusterLayout.Replica replica) {
+    Optional<MemberResponse> down = cluster.member(replica.address()).filter(it -> !it.reachable());
+    return replica.online() ? "" : " (" + down.map(MemberResponse::status).orElse("offline") + ")";
   }
 
   /** The replicas that are moving or behind. */

@@ -5,8 +5,11 @@ import java.util.stream.Collectors;
 
 /** A request to a node failed; the message is printed as one line. */
 public final class NodeException extends Exception {
-  /** The exit code if some nodes did not respond. */
+  /** The exit code if some nodes did not respond, or know that topics are missing. */
   static final int INCOMPLETE = 3;
+
+  /** The exit code of a status command that has shown a problem. */
+  static final int PROBLEMS = 4;
 
   private static final int FAILED = 1;
   private static final long serialVersionUID = 1L;
@@ -59,6 +62,11 @@ public final class NodeException extends Exception {
   /** Whether the topic or channel does not exist. */
   boolean isNotFound() {
     return code.matches("(TOPIC|CHANNEL)_NOT_FOUND");
+  }
+
+  /** Whether a node that did not respond may have what the others do not have. */
+  boolean isOnSilentNode() {
+    return code.equals("NODE_UNAVAILABLE");
   }
 
   /** Whether the node rejected the request for a reason that waiting will not fix. */

@@ -3,7 +3,9 @@ package io.herald.apps.admin;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import picocli.CommandLine.Option;
@@ -59,6 +61,22 @@ final class NodeOptions extends HttpOptions {
     }
   }
 
+  /**
+   * Prints a list, then fails if it is incomplete. Only a complete list is called empty.
+   *
+   * @param name what it lists, such as {@code topics}
+   */
+  void printList(
+      PrintStream out, NodeResponses responses, String name, List<?> rows, List<String> lines)
+      throws NodeException {
+    Map<String, Object> answer = new LinkedHashMap<>(Map.of(name, rows));
+    if (!responses.isComplete()) {
+      answer.put("incomplete", responses.problems());
+    }
+    print(out, answer, rows.isEmpty() && responses.isComplete() ? List.of("no " + name) : lines);
+    responses.requireAll();
+  }
+
   /** Prints the merged responses, then fails if any node did not respond. */
   <T> void print(
       PrintStream out,
@@ -95,7 +113,10 @@ final class NodeOptions extends HttpOptions {
   /** Drops the messages of a topic or channel. */
   void empty(PrintStream out, Subject subject) throws NodeException {
     Traffic before = Traffic.read(this, subject, null);
-    boolean wasEmpty = !before.topics().isEmpty() && before.unfinished(subject) == 0;
+    boolean wasEmpty =
+        before.responses().isComplete()
+            && !before.topics().isEmpty()
+            && before.unfinished(subject) == 0;
     String state = wasEmpty ? "has no unfinished messages" : "";
     report(out, subject, change(subject.to("empty")), "emptied", state);
   }
@@ -120,7 +141,8 @@ final class NodeOptions extends HttpOptions {
     try {
       return ask(subject.to("config")).byNode().size();
     } catch (NodeException failure) {
-      if (failure.isNotFound() || failure.isPermanent()) { // an nsqd has no such endpoint
+      // An nsqd has no such endpoint.
+      if (failure.isNotFound() || failure.isPermanent() || failure.isOnSilentNode()) {
         return failure.isNotFound() ? 0 : UNKNOWN;
       }
       throw failure;
@@ -130,6 +152,10 @@ final class NodeOptions extends HttpOptions {
   /** The failure for a topic or channel that none of the contacted nodes has. */
   NodeException missing(Subject subject) {
     return new NodeException(subject.missing() + (thisNode ? " on " + client().node() : ""));
+  }
+
+  boolean isThisNode() {
+    return thisNode;
   }
 
   boolean isJson() {

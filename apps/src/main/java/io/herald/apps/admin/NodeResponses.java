@@ -11,7 +11,7 @@ import java.util.Map;
 final class NodeResponses {
   private final NodeClient client;
   private final Map<String, JsonNode> byNode = new LinkedHashMap<>();
-  private final List<String> problems = new ArrayList<>();
+  private final Map<String, List<String>> nodesByProblem = new LinkedHashMap<>();
 
   /** Splits a cluster-wide response by node. Also accepts a single-node response, as from nsqd. */
   NodeResponses(NodeClient client, JsonNode answer) {
@@ -22,10 +22,17 @@ final class NodeResponses {
         .forEach(each -> byNode.put(each.getKey(), marked(each.getValue(), each.getKey())));
     if (byNode.isEmpty()) {
       byNode.put(client.node().toString(), answer);
+      if (answer.path("incomplete").isTextual()) {
+        addProblem(client.node().toString(), answer.get("incomplete").asText());
+      }
     }
     for (JsonNode each : answer.path("problems")) {
-      problems.add(each.path("node").asText() + ": " + each.path("message").asText());
+      addProblem(each.path("node").asText(), each.path("message").asText());
     }
+  }
+
+  private void addProblem(String node, String problem) {
+    nodesByProblem.computeIfAbsent(problem, any -> new ArrayList<>()).add(node);
   }
 
   /** Adds the node's name to each object that describes a partition or a client. */
@@ -52,24 +59,30 @@ final class NodeResponses {
     return records;
   }
 
-  /** Like {@link #requireAll}, but also fails if a node's {@code /stats} may omit topics. */
-  void requireAllTopics() throws NodeException {
-    requireAll();
-    for (Map.Entry<String, JsonNode> stats : byNode.entrySet()) {
-      if (stats.getValue().path("loading").asBoolean()) {
-        throw NodeException.incomplete(stats.getKey() + ": still loading topics");
-      }
-    }
-  }
-
   boolean isComplete() {
-    return problems.isEmpty();
+    return nodesByProblem.isEmpty();
   }
 
-  /** Fails the command with a one-line message if any node did not respond. */
+  /** Why the result is incomplete, with the nodes; one entry for each distinct reason. */
+  List<String> problems() {
+    return problems(Map.of());
+  }
+
+  /** Like {@link #problems()}, but shows these node names instead of their HTTP addresses. */
+  List<String> problems(Map<String, String> names) {
+    List<String> problems = new ArrayList<>();
+    nodesByProblem.forEach(
+        (problem, nodes) -> {
+          List<String> shown = nodes.stream().map(node -> names.getOrDefault(node, node)).toList();
+          problems.add(String.join(", ", shown) + ": " + problem);
+        });
+    return problems;
+  }
+
+  /** Fails the command with a one-line message if the result is incomplete. */
   void requireAll() throws NodeException {
-    if (!problems.isEmpty()) {
-      throw NodeException.incomplete(String.join("; ", problems));
+    if (!isComplete()) {
+      throw NodeException.incomplete(String.join("; ", problems()));
     }
   }
 }

@@ -25,7 +25,7 @@ final class NodeStats {
     stats.responses.byNode().forEach((name, answer) -> stats.parts.put(name, answer.at(place)));
     stats.parts.values().removeIf(JsonNode::isMissingNode);
     if (stats.parts.isEmpty()) {
-      stats.responses.requireAllTopics();
+      stats.responses.requireAll();
       throw node.missing(subject);
     }
     return stats;

@@ -4,10 +4,13 @@ import io.herald.http.response.HeraldJson;
 import io.herald.tools.StopSignals;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 /** {@code herald stat}: prints a channel's statistics periodically. */
 @Command(name = "stat", description = "Print a channel's rates and depth every few seconds.")
@@ -17,6 +20,7 @@ public final class StatCommand implements Callable<Integer> {
 
   private final PrintStream out;
 
+  @Spec private CommandSpec spec;
   @Mixin private Subject.OfChannel channel;
 
   @Option(
@@ -46,6 +50,7 @@ public final class StatCommand implements Callable<Integer> {
     Traffic traffic = read(null);
     StopSignals signals = StopSignals.install();
     signals.started();
+    List<String> reported = List.of();
     for (long line = 0; line < count && !out.checkError(); line++) {
       if (line % LINES_PER_TITLE == 0 && !node.isJson()) {
         out.printf(
@@ -64,6 +69,11 @@ public final class StatCommand implements Callable<Integer> {
       }
       traffic = read(traffic);
       print(traffic.channels().get(0));
+      List<String> problems = traffic.responses().problems();
+      if (!problems.isEmpty() && !problems.equals(reported) && line + 1 < count) {
+        spec.commandLine().getErr().println("herald: incomplete: " + String.join("; ", problems));
+      }
+      reported = problems;
     }
     traffic.responses().requireAll();
     return 0;

@@ -5,17 +5,24 @@ import static io.herald.apps.admin.Traffic.totalRate;
 import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.apps.admin.Traffic.Channel;
 import io.herald.apps.admin.Traffic.Topic;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.DiskUsage;
 import io.herald.http.response.MemberResponse;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -24,7 +31,7 @@ import picocli.CommandLine.Mixin;
     name = "status",
     description = {
       "Show the health, size and traffic of a node or cluster.",
-      "The exit status is also 1 if a Raft group has no quorum."
+      "The exit status is 4 if it shows a problem, or 3 if its numbers are also incomplete."
     })
 public final class StatusCommand implements Callable<Integer> {
   /** The most topics and channels to warn about. */
@@ -32,6 +39,8 @@ public final class StatusCommand implements Callable<Integer> {
 
   /** How long a channel is reported after its last discarded message, as in the console. */
   private static final Duration GAVE_UP_SHOWN = Duration.ofDays(1);
+
+  private static final JsonNode NO_STATS = MissingNode.getInstance();
 
   private final PrintStream out;
 
@@ -42,15 +51,29 @@ public final class StatusCommand implements Callable<Integer> {
     this.out = out;
   }
 
+  /** A node; {@code health} is empty and the numbers are -1 if it has sent no statistics. */
   private record NodeRow(
-      String address, Instant startedAt, long connections, long freeBytes, String health) {
-    static NodeRow of(String address, JsonNode stats) {
+      String name,
+      String address,
+      String status,
+      Optional<Instant> startedAt,
+      long connections,
+      long freeBytes,
+      String health) {
+    static NodeRow of(String name, String address, String status, JsonNode stats) {
       return new NodeRow(
+          name,
           address,
-          Instant.ofEpochSecond(stats.path("start_time").asLong()),
+          status,
+          Optional.ofNullable(stats.get("start_time"))
+              .map(at -> Instant.ofEpochSecond(at.asLong())),
           stats.at("/connections/open").asLong(-1),
           stats.at("/disk/free_bytes").asLong(-1),
           stats.path("health").asText());
+    }
+
+    boolean isUnhealthy() {
+      return !health.isEmpty() && !health.equals("OK");
     }
   }
 
@@ -67,24 +90,21 @@ public final class StatusCommand implements Callable<Integer> {
       double inRate,
       double outRate,
       long bytes,
+      long diskBytes,
       List<NodeRow> nodes,
       List<Integer> unavailableGroups,
+      List<String> incomplete,
       List<String> warnings) {}
 
   @Override
   public Integer call() throws NodeException {
     Traffic traffic = interval.measure(node, null);
     Status status = status(traffic, cluster());
-    node.print(out, status, lines(status));
-    if (!status.unavailableGroups().isEmpty()) {
-      throw new NodeException("the cluster is unhealthy: " + outage(status));
+    node.print(out, status, lines(status, traffic));
+    if (!status.incomplete().isEmpty()) {
+      throw NodeException.incomplete(String.join("; ", status.incomplete()));
     }
-    traffic.responses().requireAll();
-    return 0;
-  }
-
-  private static String outage(Status status) {
-    return "no quorum in " + TextTable.count(status.unavailableGroups().size(), "Raft group");
+    return status.warnings().isEmpty() ? 0 : NodeException.PROBLEMS;
   }
 
   /** Empty for an nsqd, and for a token that is limited to some topics. */
@@ -102,18 +122,15 @@ public final class StatusCommand implements Callable<Integer> {
   }
 
   private Status status(Traffic traffic, Optional<ClusterResponse> cluster) {
-    List<NodeRow> nodes = new ArrayList<>();
-    traffic.responses().byNode().forEach((name, stats) -> nodes.add(NodeRow.of(name, stats)));
-    List<String> warnings = new ArrayList<>();
-    cluster.ifPresent(known -> warnings.addAll(warnings(known)));
-    traffic
-        .responses()
-        .byNode()
-        .forEach((name, stats) -> archiveWarning(name, stats).ifPresent(warnings::add));
-    traffic
-        .responses()
-        .byNode()
-        .forEach((name, stats) -> loadingWarning(name, stats).ifPresent(warnings::add));
+    ClusterResponse known = cluster.orElseGet(() -> new ClusterResponse("", "", "", List.of()));
+    List<NodeRow> nodes = nodes(traffic.responses().byNode(), known);
+    List<String> warnings = new ArrayList<>(known.alerts());
+    warnings.addAll(healthWarnings(nodes, known));
+    for (NodeRow each : nodes) {
+      JsonNode stats = traffic.responses().byNode().getOrDefault(each.address(), NO_STATS);
+      archiveWarning(each.name(), stats).ifPresent(warnings::add);
+      diskWarning(each.name(), stats).ifPresent(warnings::add);
+    }
     warnings.addAll(warnings(traffic));
     List<Channel> channels = traffic.channels();
     long deadLetters = total(channels, each -> holdsDeadLetters(each) ? each.depth() : 0);
@@ -122,7 +139,7 @@ public final class StatusCommand implements Callable<Integer> {
         String.join(
             ", ",
             cluster.stream()
-                .flatMap(known -> known.members().stream().map(MemberResponse::version))
+                .flatMap(listed -> listed.members().stream().map(MemberResponse::version))
                 .filter(version -> !version.isEmpty())
                 .distinct()
                 .toList()),
@@ -136,9 +153,52 @@ public final class StatusCommand implements Callable<Integer> {
         totalRate(traffic.topics(), Topic::inRate),
         totalRate(traffic.topics(), Topic::outRate),
         total(traffic.topics(), Topic::bytes),
+        traffic.hasDiskSizes() ? total(traffic.topics(), Topic::diskBytes) : DiskUsage.UNKNOWN,
         nodes,
-        cluster.map(ClusterResponse::unavailableGroups).orElse(List.of()),
+        known.unavailableGroups(),
+        traffic.responses().problems(names(nodes)),
         warnings);
+  }
+
+  /** The members of the cluster, and then the other nodes that have responded, such as nsqds. */
+  private List<NodeRow> nodes(Map<String, JsonNode> responses, ClusterResponse cluster) {
+    Map<String, JsonNode> others = new LinkedHashMap<>(responses);
+    List<NodeRow> nodes = new ArrayList<>();
+    for (MemberResponse member : cluster.members()) {
+      boolean isOnly = node.isThisNode() && member.address().equals(cluster.self());
+      String address = isOnly ? responses.keySet().iterator().next() : member.httpAddress();
+      JsonNode stats = Objects.requireNonNullElse(others.remove(address), NO_STATS);
+      nodes.add(
+          NodeRow.of(cluster.nameOf(member.address()), address, cluster.stateOf(member), stats));
+    }
+    others.forEach((address, stats) -> nodes.add(NodeRow.of(address, address, "up", stats)));
+    return nodes;
+  }
+
+  private static Map<String, String> names(List<NodeRow> nodes) {
+    return nodes.stream()
+        .collect(Collectors.toMap(NodeRow::address, NodeRow::name, (one, other) -> one));
+  }
+
+  /** One warning for all nodes that are unhealthy for the same reason. */
+  private static List<String> healthWarnings(List<NodeRow> nodes, ClusterResponse cluster) {
+    Map<String, List<String>> names = new LinkedHashMap<>();
+    nodes.stream()
+        .filter(NodeRow::isUnhealthy)
+        .forEach(
+            each ->
+                names.computeIfAbsent(each.health(), any -> new ArrayList<>()).add(each.name()));
+    return names.entrySet().stream()
+        .map(
+            each ->
+                (each.getValue().size() == 1
+                        ? "Node %s is unhealthy: %s"
+                        : "Nodes %s are unhealthy: %s")
+                    .formatted(
+                        String.join(", ", each.getValue()),
+                        cluster.withNames(each.getKey().replace("NOK - ", ""))))
+        .map(ClusterResponse::sentence)
+        .toList();
   }
 
   private static Optional<String> archiveWarning(String node, JsonNode stats) {
@@ -146,25 +206,15 @@ public final class StatusCommand implements Callable<Integer> {
         .map(error -> "Node %s has an archive error: %s.".formatted(node, error));
   }
 
-  private static Optional<String> loadingWarning(String node, JsonNode stats) {
-    return stats.path("loading").asBoolean()
-        ? Optional.of("Node %s is still loading topics, which are not counted yet.".formatted(node))
+  private static Optional<String> diskWarning(String node, JsonNode stats) {
+    long free = stats.at("/disk/free_bytes").asLong();
+    return DiskUsage.isLow(free, stats.at("/disk/min_free_bytes").asLong())
+        ? Optional.of("Node %s has only %s of disk space left.".formatted(node, Human.size(free)))
         : Optional.empty();
   }
 
   private static boolean holdsDeadLetters(Channel channel) {
     return channel.channel().equals(REDRIVE.value());
-  }
-
-  private static List<String> warnings(ClusterResponse cluster) {
-    List<String> warnings = new ArrayList<>();
-    for (MemberResponse member : cluster.members()) {
-      if (!member.reachable()) {
-        warnings.add("Node " + member.displayName() + " is unreachable.");
-      }
-    }
-    warnings.addAll(cluster.replicationAlerts());
-    return warnings;
   }
 
   private static List<String> warnings(Traffic traffic) {
@@ -216,14 +266,39 @@ public final class StatusCommand implements Callable<Integer> {
   }
 
   private record Shown(
-      String address, Duration uptime, long connections, long bytes, String health) {
+      String name,
+      String status,
+      Optional<Duration> uptime,
+      long connections,
+      long bytes,
+      String health) {
     static Shown of(NodeRow node) {
-      Duration uptime = Duration.between(node.startedAt(), Instant.now());
-      return new Shown(node.address(), uptime, node.connections(), node.freeBytes(), node.health());
+      return new Shown(
+          node.name(),
+          node.status(),
+          node.startedAt().map(start -> Duration.between(start, Instant.now())),
+          node.connections(),
+          node.freeBytes(),
+          node.isUnhealthy() ? "unhealthy" : node.health());
     }
   }
 
-  private static List<String> lines(Status status) {
+  /** The total size, and the topics that take most of it. */
+  private static List<String> size(Status status, Traffic traffic) {
+    boolean isKnown = traffic.hasDiskSizes();
+    ToLongFunction<Topic> bytes = isKnown ? Topic::diskBytes : Topic::bytes;
+    String total =
+        isKnown
+            ? Human.size(status.diskBytes())
+            : "not known with Cassandra; " + Human.size(status.bytes()) + " uncompressed";
+    String largest =
+        DiskUsage.largest(traffic.topics(), bytes).stream()
+            .map(each -> each.topic() + " (" + Human.size(bytes.applyAsLong(each)) + ")")
+            .collect(Collectors.joining(", "));
+    return List.of("On disk", largest.isEmpty() ? total : total + "; largest: " + largest);
+  }
+
+  private static List<String> lines(Status status, Traffic traffic) {
     String version = status.version().isEmpty() ? "" : " (Herald " + status.version() + ")";
     String topics =
         "%d, with %s and %s"
@@ -246,14 +321,14 @@ public final class StatusCommand implements Callable<Integer> {
                     List.of("Messages", messages),
                     List.of("Dead letters", Long.toString(status.deadLetters())),
                     List.of("Per second", rates),
-                    List.of("Stored", Human.size(status.bytes())))));
-    if (!status.unavailableGroups().isEmpty()) {
-      lines.add(0, "UNHEALTHY: " + outage(status) + ", whose topics are not counted below.");
+                    size(status, traffic))));
+    if (!status.incomplete().isEmpty()) {
+      lines.add(0, "INCOMPLETE: some topics may be missing from these numbers.");
     }
     lines.add("");
     lines.addAll(
         TextTable.of(status.nodes().stream().map(Shown::of).toList())
-            .only("ADDRESS", "UPTIME", "CONNECTIONS", "DISK FREE=BYTES", "HEALTH")
+            .only("NAME", "STATUS", "UPTIME", "CONNECTIONS", "DISK FREE=BYTES", "HEALTH")
             .lines());
     if (!status.warnings().isEmpty()) {
       lines.add("");

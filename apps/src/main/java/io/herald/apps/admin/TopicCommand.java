@@ -57,7 +57,9 @@ public final class TopicCommand extends CommandGroup {
     this.confirmation = confirmation;
   }
 
-  @Command(name = "list", description = "List the topics with their depths, consumers and rates.")
+  @Command(
+      name = "list",
+      description = "List the topics with their depths, rates and sizes on disk.")
   void list(@Mixin NodeOptions node, @Mixin Traffic.Interval interval) throws NodeException {
     Traffic traffic = interval.measure(node, null);
     TextTable table =
@@ -69,15 +71,15 @@ public final class TopicCommand extends CommandGroup {
                 "CONSUMERS",
                 "IN/S=IN RATE",
                 "OUT/S=OUT RATE",
-                "SIZE=BYTES",
+                traffic.hasDiskSizes() ? "ON DISK=DISK BYTES" : "UNCOMPRESSED=BYTES",
                 "PAUSED",
                 "ORDERED")
             .optional("ORDERED");
-    node.print(
-        out,
-        Map.of("topics", traffic.topics()),
-        traffic.topics().isEmpty() ? List.of("no topics") : table.lines());
-    traffic.responses().requireAllTopics();
+    List<String> lines = new ArrayList<>(table.lines());
+    if (!traffic.hasDiskSizes()) {
+      lines.add("the size on disk is not known with Cassandra");
+    }
+    node.printList(out, traffic.responses(), "topics", traffic.topics(), lines);
   }
 
   @Command(name = "create", description = "Create a topic if it does not exist.")

@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.http.response.DiskUsage;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -48,6 +49,8 @@ final class Traffic {
    * @param depth the messages that wait in the topic or in any of its channels
    * @param inRate messages published per second
    * @param outRate messages finished per second, in all channels
+   * @param bytes the uncompressed size, including archived messages
+   * @param diskBytes the size on disk; -1 if it is not known
    */
   record Topic(
       String topic,
@@ -57,6 +60,7 @@ final class Traffic {
       double inRate,
       double outRate,
       long bytes,
+      long diskBytes,
       boolean isPaused,
       boolean isOrdered) {}
 
@@ -197,6 +201,8 @@ final class Traffic {
             increase(earlier.topicParts.get(topic), now, "message_count") / seconds,
             before == null ? Double.NaN : totalRate(own, Channel::outRate),
             now.sum("stored_bytes"),
+            DiskUsage.bytes(
+                topic, now.sum("stored_bytes"), now.sum("disk_bytes"), now.sum("archived_bytes")),
             now.isAnywhere("paused"),
             now.isAnywhere("ordered")));
   }
@@ -230,6 +236,11 @@ final class Traffic {
     return topics;
   }
 
+  /** Whether the size on disk is known for all topics; it is not with Cassandra. */
+  boolean hasDiskSizes() {
+    return topics.stream().allMatch(topic -> topic.diskBytes() != DiskUsage.UNKNOWN);
+  }
+
   /** The channels, sorted by topic and name. */
   List<Channel> channels() {
     return channels;
@@ -253,7 +264,7 @@ final class Traffic {
   /** Fails if no node has reported the topic or channel. */
   void requireKnown(NodeOptions node, Subject subject) throws NodeException {
     if (topics.isEmpty()) {
-      responses.requireAllTopics();
+      responses.requireAll();
       throw node.missing(subject);
     }
   }

@@ -287,7 +287,11 @@ public final class VerifyCommand implements Callable<Integer> {
     if (!found.differences().isEmpty()) {
       return DIFFERENT;
     }
-    return found.unreachable().isEmpty() ? CLEAN : NodeException.INCOMPLETE;
+    if (found.unreachable().isEmpty()) {
+      return CLEAN;
+    }
+    err.println("herald: incomplete: not compared: " + String.join(", ", found.unreachable()));
+    return NodeException.INCOMPLETE;
   }
 
   private static List<String> lines(ReplicaReport found) {

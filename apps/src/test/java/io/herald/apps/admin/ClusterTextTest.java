@@ -28,7 +28,7 @@ class ClusterTextTest {
 
     assertThat(cluster.inSyncReplicas()).hasValue(3);
     assertThat(cluster.replicationAlerts()).isEmpty();
-    assertThat(text(cluster)).contains("d d:1 up yes 0 0 yes", "E:1 away");
+    assertThat(text(cluster)).contains("d d:1 up 0 0 yes", "E:1 away");
   }
 
   @Test
@@ -60,12 +60,20 @@ class ClusterTextTest {
     assertThat(cluster.groups().get(2).topics()).hasSize(1000);
     assertThat(text(cluster))
         .contains(
-            "2 NO QUORUM 9 B - 0 a, D:1 (offline), E:1 (offline)",
+            "2 NO QUORUM 9 B - 0 a, D:1 (away), E:1 (away)",
             "Unavailable topics: t0, t1,",
-            "t9 and 1990 more. No quorum.",
+            "t9 and 1990 more. Raft group 2 has no quorum on a, --lost=a:1",
             "Raft group 0 is under-replicated");
 
     assertThat(HeraldJson.text(cluster.withoutTopics())).doesNotContain("t0");
+  }
+
+  @Test
+  void groupsWithTheSameProblemShareAParagraphAndADeadNodeHasOneStatus() {
+    assertThat(text(cluster("aDE", List.of(), group(0, "aDE"), group(1, "aDE"))))
+        .containsOnlyOnce("has no quorum")
+        .contains("Each of the Raft groups 0, 1 has no quorum", "Node D:1 is away")
+        .doesNotContain("active", "offline");
   }
 
   @Test
@@ -82,7 +90,8 @@ class ClusterTextTest {
   }
 
   private static String text(ClusterResponse cluster) {
-    return String.join(" ", new ClusterText(cluster).lines()).replaceAll(" +", " ");
+    return String.join(" ", new ClusterText(cluster, cluster.alerts()).lines())
+        .replaceAll(" +", " ");
   }
 
   /** An uppercase letter is a dead node. */
@@ -100,7 +109,9 @@ class ClusterTextTest {
         hasQuorum ? Optional.of("a:1") : Optional.empty(),
         replicas,
         9,
-        hasQuorum ? Optional.empty() : Optional.of("no quorum"));
+        hasQuorum
+            ? Optional.empty()
+            : Optional.of("Raft group %d has no quorum on a:1, --lost=a:1".formatted(number)));
   }
 
   /** Nodes a to d are running, whether or not they are registered. */

@@ -5,6 +5,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -55,6 +56,11 @@ public interface TopicListener {
    */
   default Map<TopicName, TopicSpec> announcedTopics() {
     return Map.of();
+  }
+
+  /** One of the {@link #announcedTopics}; empty if its partitions are not known. */
+  default Optional<TopicSpec> announcedSpec(TopicName topic) {
+    return Optional.empty();
   }
 
   /** Called when a channel starts to accept consumers. */

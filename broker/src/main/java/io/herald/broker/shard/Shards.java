@@ -168,6 +168,32 @@ public final class Shards implements Topics.Router, Topic.Host {
     return isLoading;
   }
 
+  /** The shards that can hold topics; none until this node knows its cluster. */
+  public IntStream all() {
+    return IntStream.range(0, leadership.shards()).filter(leadership::holdsTopics);
+  }
+
+  /** The shards of a topic's partitions. */
+  public IntStream of(TopicName topic, TopicSpec spec) {
+    return IntStream.of(spec.indexes()).map(index -> shardOf(TopicOrPartition.of(topic, index)));
+  }
+
+  /** Whether this node leads a shard, or one of the given other nodes does. */
+  public boolean isServed(int shard, Set<Endpoint> others) {
+    return led.contains(shard)
+        || leadership.leader(shard).filter(known -> others.contains(known.node())).isPresent();
+  }
+
+  /** Whether {@link #start} has been called. */
+  public boolean isStarted() {
+    return isStarted;
+  }
+
+  /** The topics of the embedded store that have failed to load. */
+  public Set<String> unreadableTopics() {
+    return Set.copyOf(unreadable.keySet());
+  }
+
   /** Stops unused topics before all shards are transferred; completes within seconds. */
   public CompletionStage<Done> prepareToLeave() {
     return idle.prepareTransfer(key -> true);
@@ -425,6 +451,7 @@ public final class Shards implements Topics.Router, Topic.Host {
 
     @Override
     public void elected(int shard, Ownership ownership) {
+      isLoading = true; // before the loader hears of it
       led.add(shard);
       if (ownership.recoveredMillis() > 0) {
         recovered.put(

@@ -43,6 +43,11 @@ public interface Leadership {
     return Optional.empty();
   }
 
+  /** Whether {@link #shardOf} can return this shard. */
+  default boolean holdsTopics(int shard) {
+    return true;
+  }
+
   /** Sets the only listener, and reports the shards that this node leads from now on. */
   void listen(Listener listener);
 

@@ -39,10 +39,11 @@ export function draw(page, data) {
     </dl>
     <h2>Topics on this node</h2>
     <div class="scroll"><table>
-      <thead><tr><th>Topic</th><th class="n">Published</th><th class="n">Waiting</th><th class="n">Consumers</th><th></th></tr></thead>
+      <thead><tr><th>Topic</th><th class="n">Published</th><th class="n">Waiting</th><th class="n">Consumers</th><th class="n wide">On disk</th><th></th></tr></thead>
       <tbody>${data.topics.map(topic => html`<tr>
         <td class="name"><a href=${`topics/${path(topic.topic)}`}>${topic.topic}</a></td>
         <td class="n">${rate(topic.published_per_second)}</td><td class="n">${count(topic.waiting)}</td><td class="n">${count(topic.consumers)}</td>
+        <td class="n wide">${topic.disk_bytes < 0 ? 'unknown' : bytes(topic.disk_bytes)}</td>
         <td class="n">${page.me.may_change ? html`<button class="do" title="Temporarily omit this node from lookups for the topic" @click=${() => tombstone(page, topic.topic, name)}>Tombstone</button>` : nothing}</td></tr>`)}</tbody>
     </table></div>
     ${pager(page, data.total, data.topics.length)}`;

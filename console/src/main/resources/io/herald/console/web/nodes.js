@@ -32,7 +32,7 @@ export function draw(page, data) {
       <tbody>${rows(data).map(row => html`<tr>
         <td class="name">${row.node ? nodeLink(row.node.node) : nameOf(data, row.member.address)}
           <div class="soft">${[row.member?.address, row.stored?.zone].filter(Boolean).join(', ')}</div></td>
-        <td class=${row.node && row.member?.reachable !== false ? '' : 'urgent'}>${status(data, row)}</td>
+        <td class=${row.node?.health === 'OK' && row.member?.reachable !== false ? '' : 'urgent'}>${status(data, row)}</td>
         ${isReplicated ? html`<td>${row.groups.map(group => badge(group, row.member.address, group.number))}</td>` : nothing}
         ${counters(row)}
         <td class="n">${mayChange ? actions(page, data, row) : nothing}</td></tr>`)}</tbody></table></div>
@@ -52,15 +52,18 @@ const rows = data => [
 
 const memberAt = (data, address) => data.members.find(member => member.address === address);
 
-const nameOf = (data, address) => memberAt(data, address)?.name || address;
+function nameOf(data, address) {
+  const name = memberAt(data, address)?.name;
+  return name && data.members.filter(member => member.name === name).length === 1 ? name : address;
+}
 
 function status(data, {member, node, stored, groups}) {
   const isUp = !member || member.reachable;
-  const contact = isUp ? (node ? 'up' : 'up, no statistics') : {lost: 'crashed or cut off', away: 'stopped'}[member.status] ?? 'unreachable';
+  const contact = !isUp ? member.status : !node ? 'up, no statistics' : node.health === 'OK' ? 'up' : 'up, unhealthy';
   const silence = !isUp && stored?.silent_seconds ? ` for ${duration(stored.silent_seconds * 1000)}` : '';
-  const plan = {leaving: 'removed', replaced: 'replaced'}[stored?.state];
+  const plan = stored && stored.state !== 'active' ? `, ${stored.state}` : '';
   const isDone = !groups.length && data.groups.every(group => group.leader); // a silent group may still need it
-  return `${contact}${silence}${plan ? `, ${isDone ? '' : 'being '}${plan}` : ''}`;
+  return `${contact}${silence}${plan}${plan && isDone ? ', no replicas left' : ''}`;
 }
 
 const known = value => value >= 0 ? count(value) : '–';
@@ -109,7 +112,9 @@ function activity(data, group, replica) {
   if (replica.state === 'adding') return [`adding, ${replica.copied_percent}% copied`];
   const own = report(data, group, replica.address);
   const lag = replica.copied_percent < 100 ? `${replica.copied_percent}% copied` : group.leader && own && !own.in_sync && `lag ${count(own.lag)}`;
-  return [replica.online ? lag : 'offline', replica.state === 'removing' && 'removing'].filter(Boolean);
+  const member = memberAt(data, replica.address);
+  const absence = member && !member.reachable ? member.status : 'offline';
+  return [replica.online ? lag : absence, replica.state === 'removing' && 'removing'].filter(Boolean);
 }
 
 const groupTable = data => html`<h2>Raft groups</h2><div class="scroll"><table aria-label="Raft groups">
@@ -127,7 +132,7 @@ async function remove(page, member, stored) {
   const sure = await ask({
     title: `Remove node ${name}`,
     text: !stored ? 'The node is removed from all lists, and reappears if it ever comes back. The messages on its disk are not deleted.'
-      : `${member.reachable ? 'Its replicas move to other nodes. Stop it once it is shown as removed.' : 'Its replicas are rebuilt on other nodes.'
+      : `${member.reachable ? 'Its replicas move to other nodes. Stop it once it has no replicas left.' : 'Its replicas are rebuilt on other nodes.'
       } It can only rejoin with an empty data directory.`,
     action: 'Remove',
     dangerous: name

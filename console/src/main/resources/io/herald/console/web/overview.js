@@ -36,8 +36,8 @@ export function draw(page, data) {
             <td class="n">${rate(topic.published_per_second)}</td>
             <td class="n">${rate(topic.finished_per_second)}</td>
             <td class="n">${count(topic.waiting)}</td></tr>`)}</tbody></table>`
-          : html`<p class="soft">No traffic right now.</p>`}
-        <p><a href="topics">All ${plural(totals.topics, 'topic')}</a></p>
+          : html`<p class="soft">No traffic ${data.problems.length ? 'is known' : 'right now'}.</p>`}
+        <p><a href="topics">${data.problems.length ? 'Topics' : `All ${plural(totals.topics, 'topic')}`}</a></p>
       </section>
       <section>
         <h2>Nodes</h2>
@@ -58,7 +58,7 @@ const nodeTable = (nodes, silent) => html`<table>
     <td class="n wide">${duration(Date.now() - node.start_time * 1000)}</td></tr>`)}
     ${silent.map(member => html`<tr>
     <td class="name">${member.name || member.address}</td>
-    <td class="urgent" colspan="5">${member.status === 'away' ? 'stopped' : 'unreachable'}</td></tr>`)}</tbody></table>`;
+    <td class="urgent" colspan="5">${member.status}</td></tr>`)}</tbody></table>`;
 
 /** A new node shows how to publish the first message. */
 function empty(page) {

@@ -358,8 +358,9 @@ export function pager(page, total, shown, limit = 50) {
   </div>`;
 }
 
-/** Node failures, on one line. */
-export const missed = (list = []) => list.map(each => `${nodeName(each.node)}: ${each.message}`).join('; ');
+/** Node failures, on one line. Nodes with the same failure share an entry. */
+export const missed = (list = []) => [...new Set(list.map(each => each.message))]
+  .map(message => `${list.filter(each => each.message === message).map(each => nodeName(each.node)).join(', ')}: ${message}`).join('; ');
 
 /** Shows node failures on a page, so that partial data is not mistaken for complete data. */
 export const problems = list =>

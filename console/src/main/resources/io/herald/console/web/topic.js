@@ -35,7 +35,7 @@ export function draw(page, data) {
       ${entry('In flight', count(topic.in_flight))}
       ${entry('Deferred', count(topic.deferred))}
       ${entry('Stored, uncompressed', bytes(topic.stored_bytes))}
-      ${topic.disk_bytes ? entry('On disk', bytes(topic.disk_bytes)) : nothing}
+      ${topic.disk_bytes ? entry('On disk', topic.disk_bytes < 0 ? 'unknown' : bytes(topic.disk_bytes)) : nothing}
       ${topic.archived_bytes ? entry('Archived', bytes(topic.archived_bytes)) : nothing}
     </dl>
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['published', `finished${several}`], {count})}

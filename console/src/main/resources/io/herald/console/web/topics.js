@@ -33,6 +33,7 @@ const unseen = (page, list, total) => list.length ? html`
 
 function table(page, data) {
   if (!data.rows.length) {
+    if (data.problems.length) return html`<p class="urgent">Topics may be missing from this list.</p>`;
     if (data.unseen.length) return nothing;
     return html`<p class="soft">${page.query.filter ? `No topics match “${page.query.filter}”.` : 'No topics yet. A topic is created when you first publish to it.'}</p>`;
   }
@@ -49,7 +50,7 @@ function table(page, data) {
         ${sorter(page, 'deferred', 'Deferred', {wide: true})}
         ${sorter(page, 'oldest', 'Oldest', {wide: true})}
         ${sorter(page, 'consumers', 'Consumers')}
-        ${sorter(page, 'stored', 'Stored', {wide: true})}
+        ${sorter(page, 'size', data.rows.some(row => row.disk_bytes < 0) ? 'Uncompressed' : 'On disk', {wide: true})}
       </tr></thead>
       <tbody>${repeat(data.rows, row => row.topic, row => [topicRow(page, row, lines.get(row.topic)), page.state.unfolded.has(row.topic) ? row.channels.map(channelRow) : nothing])}</tbody>
     </table></div>
@@ -67,7 +68,7 @@ function topicRow(page, row, published) {
       ? html`<button class="fold" aria-expanded=${isOpen} aria-label="Channels of ${row.topic}" @click=${fold}>${isOpen ? '▾' : '▸'}</button>`
       : html`<span class="fold"></span>`,
     hour: spark(published),
-    stored: bytes(row.stored_bytes)
+    stored: row.disk_bytes < 0 ? html`<span title="The size on disk is not known with Cassandra">${bytes(row.stored_bytes)}</span>` : bytes(row.disk_bytes)
   });
 }
 

@@ -38,6 +38,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -125,6 +126,10 @@ public final class NodeMetrics {
           "herald_topics_loading",
           "1 while stored topics are missing from the metrics after a start or an election.",
           stats.isLoading() ? 1 : 0);
+      gauge(
+          "herald_topics_incomplete",
+          "1 while topics may be missing from the metrics of all nodes, such as without a quorum.",
+          broker.incompleteReason(Optional.empty()).isPresent() ? 1 : 0);
       gauge(
           "herald_idle_topics",
           "Topics on this node that are passivated because they have no clients and no due work.",

@@ -3,11 +3,16 @@ package io.herald.http.response;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -31,6 +36,9 @@ public record ClusterResponse(
     List<String> warnings) {
   private static final int REPLICATION_FACTOR = 3;
   private static final int STALLED_SECONDS = 60;
+
+  /** A word of the form {@code host:port}. */
+  private static final Pattern ADDRESS = Pattern.compile("(?<![^ (])[^ (=,]+:[0-9]+");
 
   public ClusterResponse {
     members = List.copyOf(members);
@@ -148,12 +156,70 @@ public record ClusterResponse(
 
   /** What is wrong with the replicas, most urgent first, as sentences for the operator. */
   public List<String> replicationAlerts() {
-    List<String> alerts = new ArrayList<>();
-    groups.forEach(group -> group.outage().ifPresent(alerts::add));
+    List<String> alerts = new ArrayList<>(outages());
     warnings.forEach(warning -> alerts.add(sentence(warning)));
     alerts.addAll(stallWarnings());
     underReplicationWarning().ifPresent(alerts::add);
-    return alerts;
+    return alerts.stream().map(this::withNames).toList();
+  }
+
+  /** Replaces cluster addresses with node names, except in the options of a command. */
+  public String withNames(String text) {
+    return ADDRESS
+        .matcher(text)
+        .replaceAll(found -> Matcher.quoteReplacement(nameOf(found.group())));
+  }
+
+  /** One paragraph for all groups that are unavailable for the same reason. */
+  private List<String> outages() {
+    Map<String, List<GroupResponse>> byReason = new LinkedHashMap<>();
+    for (GroupResponse group : groups) {
+      group
+          .problem()
+          .map(problem -> problem.replace(label(group), ""))
+          .ifPresent(key -> byReason.computeIfAbsent(key, any -> new ArrayList<>()).add(group));
+    }
+    return byReason.values().stream().map(ClusterResponse::outage).toList();
+  }
+
+  private static String label(GroupResponse group) {
+    return "Raft group " + group.number();
+  }
+
+  private static String outage(List<GroupResponse> alike) {
+    GroupResponse first = alike.get(0);
+    String problem = first.problem().orElseThrow();
+    if (alike.size() > 1) {
+      List<String> numbers = alike.stream().map(each -> Integer.toString(each.number())).toList();
+      problem =
+          problem.replace(label(first), "each of the Raft groups " + String.join(", ", numbers));
+    }
+    List<String> topics =
+        alike.stream().flatMap(each -> each.topics().stream()).distinct().toList();
+    int unlisted = alike.stream().mapToInt(each -> each.topicCount() - each.topics().size()).sum();
+    return topics.isEmpty()
+        ? sentence(problem)
+        : "Unavailable topics: %s. %s"
+            .formatted(GroupResponse.summary(topics, topics.size() + unlisted), sentence(problem));
+  }
+
+  /** The nodes that are not reachable, followed by the {@link #replicationAlerts}. */
+  public List<String> alerts() {
+    Stream<String> absent =
+        members.stream()
+            .filter(member -> !member.reachable())
+            .map(member -> member.absence(nameOf(member.address())));
+    return Stream.concat(absent, replicationAlerts().stream()).toList();
+  }
+
+  /** A member's status, followed by the store's plan for it unless it stays. */
+  public String stateOf(MemberResponse member) {
+    return nodes.stream()
+        .filter(node -> node.address().equals(member.address()))
+        .filter(node -> node.state() != ClusterLayout.NodeState.ACTIVE)
+        .map(node -> member.status() + ", " + node.state().name().toLowerCase(Locale.ROOT))
+        .findFirst()
+        .orElse(member.status());
   }
 
   /** Adds no period after a command's option, where it would be copied along. */

@@ -71,14 +71,13 @@ public record GroupResponse(
 
   /** The first ten topics and the number of others, for a message. */
   public String topicSummary() {
+    return summary(topics, topicCount);
+  }
+
+  /** The first ten of some topics and the number of others. */
+  static String summary(List<String> topics, int topicCount) {
     String named = String.join(", ", topics.subList(0, Math.min(topics.size(), NAMED_TOPICS_MAX)));
     int others = topicCount - NAMED_TOPICS_MAX;
     return others > 0 ? named + " and " + others + " more" : named;
-  }
-
-  /** The affected topics and the problem, as sentences; empty if the group is available. */
-  public Optional<String> outage() {
-    String affected = topics.isEmpty() ? "" : "Unavailable topics: " + topicSummary() + ". ";
-    return problem.map(reason -> affected + ClusterResponse.sentence(reason));
   }
 }

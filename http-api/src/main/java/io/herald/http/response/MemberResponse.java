@@ -9,8 +9,9 @@ import java.util.List;
  *
  * @param name its {@code --node-name}
  * @param address its cluster address, {@code host:port}; empty if it is standalone
- * @param status up; lost if it stopped without leaving, until it returns or is removed; away if it
- *     holds replicas but was stopped or has never joined
+ * @param status up; unreachable if the responding node has no contact with it; lost if it stopped
+ *     without leaving, until it returns or is removed; away if it holds replicas but was stopped or
+ *     has never joined
  * @param reachable whether the responding node has two-way contact with it
  * @param tcpAddress the address for NSQ clients
  * @param httpAddress the address of the nsqd HTTP API
@@ -49,6 +50,17 @@ public record MemberResponse(
   /** The node's name, or its address if the name is unknown. */
   public String displayName() {
     return name.isEmpty() ? address : name;
+  }
+
+  /** Explains the status of a node that is not reachable, as a sentence. */
+  public String absence(String shownName) {
+    String meaning =
+        switch (status) {
+          case "lost" -> ": it has crashed or is cut off from the cluster";
+          case "away" -> ": it is not running";
+          default -> "";
+        };
+    return "Node %s is %s%s.".formatted(shownName, status, meaning);
   }
 
   static MemberResponse away(String address) {

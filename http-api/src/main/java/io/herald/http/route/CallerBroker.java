@@ -194,6 +194,16 @@ public final class CallerBroker implements Broker {
     return broker.unhealthyReason();
   }
 
+  @Override
+  public Optional<String> rejectionReason() {
+    return broker.rejectionReason();
+  }
+
+  @Override
+  public Optional<String> incompleteReason(Optional<TopicName> topic) {
+    return broker.incompleteReason(topic);
+  }
+
   /** Blocked messages are dead-lettered when they are skipped, or their channel stops blocking. */
   private static final class ReleasedMessages {
     private static final Set<String> SETTINGS = Set.of("order-by", "order-on-failure");

@@ -939,7 +939,7 @@ schemas:
     description: The error of one node, with `cluster=true`.
     fields:
       node: string The node's HTTP address.
-      code: string A stable code, such as `NODE_UNAVAILABLE`.
+      code: string A stable code, such as `NODE_UNAVAILABLE`, or `INCOMPLETE` if the node has responded but knows that topics may be missing.
       message: string An explanation for people.
 
   Readiness:
@@ -1263,9 +1263,10 @@ schemas:
   Stats:
     fields:
       version: string The NSQ version that the node implements.
-      health: string `OK`, or `NOK - REASON`.
+      health: string `OK`, or `NOK - REASON`, which includes any reason why the node rejects every publish.
       start_time: int64 In seconds since 1970.
       loading?: boolean Present while stored topics are missing after a start or an election.
+      incomplete?: string Why topics or partitions may be missing, even from the statistics of all nodes together.
       topics: TopicStats[]|null Null if the requested topic is unknown.
       memory?: int64{} nsqd's memory statistics, as far as the JVM has them.
       producers: ClientStats[]|null Connections that have published.
@@ -1569,7 +1570,7 @@ schemas:
     fields:
       name: string
       address: string The cluster address.
-      status: string `up`; `lost` if it stopped without leaving; `away` if it holds replicas but was stopped.
+      status: string `up`; `unreachable` if the responding node has no contact with it; `lost` if it stopped without leaving; `away` if it holds replicas but was stopped.
       roles: string[]
       reachable: boolean
       version: string

@@ -125,6 +125,12 @@ class ClusterMembersTest {
     assertThat(metric(0, "herald_cluster_unreachable_members")).isEqualTo("1.0");
     JsonNode overview = new HttpProbe(nodes.get(0).console()).get("/view/overview").json();
     assertThat(overview.at("/silent/0/name").asText()).isEqualTo("node2");
+    assertThat(nsqd(0).get("/stats?format=json&cluster=true").status())
+        .as("its topics are missing")
+        .isEqualTo(207);
+    assertThat(nsqd(0).get("/topic/describe?topic=unheard-of&cluster=true").status())
+        .as("any topic may be on it")
+        .isEqualTo(502);
     assertThat(remove("node2")).isEqualTo(200);
     expectMembers(0, 1);
     assertThat(remove("node2")).as("no node knows it").isEqualTo(404);

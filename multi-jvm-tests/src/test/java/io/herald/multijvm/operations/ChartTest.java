@@ -312,6 +312,7 @@ class ChartTest {
     "nodes 2, nodes 2 3, nodes 3 4, true, 0, 3 4",
     "nodes 2 3, nodes 2, nodes 2, false, 1, 3 3 3",
     "nodes 2 3, nodes 2 3, nodes 2 3, [ $pod = 1 ], 0, 3 3",
+    "nodes 2 3; exit 4, nodes 2; exit 4, false, true, 0, 3",
     "nodes 2, false, false, true, 1, ''",
     "nodes 2, true, echo '<html>', true, 1, ''",
     "nodes 2, nodes, nodes 2; false, true, 1, ''",

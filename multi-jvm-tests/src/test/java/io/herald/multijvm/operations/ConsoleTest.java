@@ -165,7 +165,7 @@ class ConsoleTest {
           route.fulfill(new FulfillOptions().setBody(DRY_RUN));
         });
     page.reload();
-    assertThat(page.getByLabel("Raft groups")).containsText("two, offline");
+    assertThat(page.getByLabel("Raft groups")).containsText("two, lost");
     button(page, "Recover…").last().click();
     assertThat(page.getByRole(AriaRole.DIALOG)).containsText("lose their newest messages: orders");
     assertThat(queries).containsExactly("lost=b:1");

@@ -65,8 +65,10 @@ class TieredStorageTest extends ArchiveScenario {
       awaitFailure(node, "read");
       HttpProbe.Response refused = http.get(READ);
       assertThat(refused.status()).as(refused.text()).isEqualTo(503);
-      assertThat(assertSucceeds("status", "--server=127.0.0.1:" + node.http().getPort()))
-          .contains("has an archive error");
+      HeraldTool.Result status =
+          HeraldTool.result("status", "--server=127.0.0.1:" + node.http().getPort());
+      assertThat(status.output()).contains("has an archive error");
+      assertThat(status.exitCode()).isNotZero();
       Files.move(unmounted, archive);
       consumeAll(consumer);
     }

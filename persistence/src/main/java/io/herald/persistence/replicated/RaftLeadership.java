@@ -184,6 +184,11 @@ final class RaftLeadership implements Leadership {
   }
 
   @Override
+  public boolean holdsTopics(int shard) {
+    return KeySpace.hasMessages(shard);
+  }
+
+  @Override
   public void listen(Listener only) {
     thread.execute(
         () -> {
