@@ -39,7 +39,8 @@ class IncompleteResultsTest {
   private record Query(String request, String truth) {}
 
   private static final List<Query> QUERIES =
-      """
+      table(
+          """
       topic list --interval=0                    | orders +1 +1
       topic list --interval=0 --json             | "depth":1
       channel list --interval=0                  | orders/billing +1
@@ -49,7 +50,6 @@ class IncompleteResultsTest {
       status --interval=0 --json                 | "depth":1
       stat orders billing -n 1 --interval=1ms    | 0 +0 +1
       topic describe orders                      | 1 message
-      topic publishers orders                    | 127.0.0.1|no publishers
       topic config orders                        | retention-age
       channel describe orders billing            | billing +1
       channel peek orders billing                | 1 of 1
@@ -62,6 +62,7 @@ class IncompleteResultsTest {
       /topic/describe?topic=orders               | billing
       /channel/peek?topic=orders&channel=billing | hello|aGVsbG8
       /verify                                    | billing
+      /api/counter                               | orders:billing
       /view/overview                             | "waiting":1
       /view/topics                               | "waiting":1
       /view/nodes                                | "waiting":1
@@ -70,11 +71,27 @@ class IncompleteResultsTest {
       /view/channel?topic=orders&channel=billing | "waiting":1
       /view/search?topic=orders                  | hello
       /view/peek?topic=orders&channel=billing    | hello
-      """
-          .lines()
-          .map(line -> line.split("\\|", 2))
-          .map(cells -> new Query(cells[0].strip(), cells[1].strip()))
-          .toList();
+      """);
+
+  /** Queries to which every node contributes, so that they are incomplete while one is down. */
+  private static final List<Query> OF_EVERY_NODE =
+      table(
+          """
+      topic publishers orders       | PUBLISHER|nothing has been published
+      /audit?cluster=true           | /topic/create
+      /view/audit                   | created orders
+      /view/publishers?topic=orders | connected
+      """);
+
+  private static final List<Query> ALL =
+      Stream.concat(QUERIES.stream(), OF_EVERY_NODE.stream()).toList();
+
+  private static List<Query> table(String rows) {
+    return rows.lines()
+        .map(line -> line.split("\\|", 2))
+        .map(cells -> new Query(cells[0].strip(), cells[1].strip()))
+        .toList();
+  }
 
   /** An exit status or an HTTP status, with the output. */
   private record Result(int status, String out, String err) {
@@ -84,6 +101,7 @@ class IncompleteResultsTest {
           : status == 207
               || status >= 500
               || out.contains("\"incomplete\":")
+              || out.contains("\"message\":\"WARNING: ")
               || out.contains("\"problems\":[{");
     }
   }
@@ -116,11 +134,12 @@ class IncompleteResultsTest {
             "publish orders hello --key=k --idempotency-key=once")) {
       Await.until(change, () -> herald(change), result -> result.status() == 0);
     }
-    awaitComplete();
+    awaitComplete(ALL);
     Await.until("all is well", () -> herald("cluster status"), result -> result.status() == 0);
 
     stop(2);
-    awaitComplete();
+    awaitComplete(QUERIES);
+    awaitGaps(OF_EVERY_NODE);
     assertThat(herald("cluster status").status()).isEqualTo(4);
     assertThat(herald("cluster status --json").err()).contains("Node n2 is away");
 
@@ -140,16 +159,16 @@ class IncompleteResultsTest {
     expectGaps();
 
     start(1);
-    awaitComplete(); // while the topics load
+    awaitComplete(QUERIES); // while the topics load
   }
 
   /** Waits for the right result of each query, and accepts no other that passes for complete. */
-  private void awaitComplete() throws Exception {
+  private void awaitComplete(List<Query> queries) throws Exception {
     Await.until(
         "all results are complete",
         () -> {
           List<Query> incomplete = new ArrayList<>();
-          for (Query query : QUERIES) {
+          for (Query query : queries) {
             Result result = ask(query);
             if (result.admitsGaps()) {
               incomplete.add(query);
@@ -162,13 +181,19 @@ class IncompleteResultsTest {
         List::isEmpty);
   }
 
+  private void awaitGaps(List<Query> queries) throws Exception {
+    for (Query query : queries) {
+      Await.until(query + " admits gaps", () -> ask(query), Result::admitsGaps);
+    }
+  }
+
   private void expectGaps() throws Exception {
-    for (Query query : QUERIES) {
+    for (Query query : ALL) {
       Result result =
           Await.until( // the console keeps a reading for a second
               query + " admits gaps",
               () -> ask(query),
-              it -> it.admitsGaps() || !query.request().startsWith("/view/"));
+              it -> it.admitsGaps() || !isOfConsole(query.request()));
       assertThat(result.admitsGaps()).as("%s: %s", query, result).isTrue();
       assertThat(result.out() + result.err())
           .as(query.request())
@@ -183,13 +208,16 @@ class IncompleteResultsTest {
     assertThat(get("/metrics").out()).contains("\nherald_topics_incomplete 1");
   }
 
+  private static boolean isOfConsole(String request) {
+    return request.startsWith("/view/") || request.startsWith("/api/");
+  }
+
   private Result ask(Query query) throws InterruptedException {
     return query.request().startsWith("/") ? get(query.request()) : herald(query.request());
   }
 
   private Result get(String target) throws InterruptedException {
-    URI url =
-        URI.create("http://" + (target.startsWith("/view/") ? console : http.get(0)) + target);
+    URI url = URI.create("http://" + (isOfConsole(target) ? console : http.get(0)) + target);
     try {
       HttpResponse<String> response =
           client.send(HttpRequest.newBuilder(url).build(), HttpResponse.BodyHandlers.ofString());

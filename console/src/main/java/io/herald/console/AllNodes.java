@@ -19,6 +19,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
@@ -36,6 +37,11 @@ public final class AllNodes {
   private static final String STATS = "stats";
   private static final String REPLICAS = "verify/replicas";
   private static final String PUBLISHERS = "topic/publishers";
+  private static final String AUDIT = "audit";
+
+  /** The lists to which every node contributes its own clients or requests. */
+  private static final Set<String> OF_EVERY_NODE = Set.of(PUBLISHERS, AUDIT);
+
   private static final String NSQD = "it is an nsqd, which offers only statistics";
 
   private final Nodes nodes;
@@ -137,7 +143,8 @@ public final class AllNodes {
     } else {
       outcome = changes.make(user, method, path, query, body);
     }
-    return outcome.thenApplyAsync(this::answer, nodes.account(user));
+    boolean needsAll = one.isEmpty() && OF_EVERY_NODE.contains(path);
+    return outcome.thenApplyAsync(done -> answer(done, needsAll), nodes.account(user));
   }
 
   private CompletionStage<Outcome> ask(
@@ -162,6 +169,9 @@ public final class AllNodes {
     if (path.equals(STATS) || path.equals(REPLICAS) || path.startsWith(Changes.CONFIG)) {
       return nodes.all();
     }
+    if (path.equals(AUDIT)) {
+      return nodes.heralds();
+    }
     return query
         .find("topic")
         .map(path.equals(PUBLISHERS) ? this::receivers : nodes::of)
@@ -177,8 +187,9 @@ public final class AllNodes {
     return heralds.isEmpty() ? nodes.of(topic) : heralds; // nsqds respond with the reason
   }
 
-  private HttpResponse answer(Outcome outcome) {
-    List<Problem> problems = new ArrayList<>(outcome.problems());
+  private HttpResponse answer(Outcome outcome, boolean needsAll) {
+    List<Problem> problems =
+        new ArrayList<>(needsAll ? nodes.withAbsent(outcome.problems()) : outcome.problems());
     outcome
         .answers()
         .forEach(

@@ -315,7 +315,6 @@ record ClusterCounters(
     Map<String, TopicRow> topics = new LinkedHashMap<>(); // Herald nodes list them sorted by name
     Map<String, List<TopicRow>> parts = new LinkedHashMap<>();
     List<NodeRow> nodes = new ArrayList<>();
-    List<Problem> problems = new ArrayList<>(gathered.problems());
     gathered
         .answers()
         .forEach(
@@ -324,12 +323,10 @@ record ClusterCounters(
               parts.put(node.name(), here);
               here.forEach(topic -> topics.merge(topic.topic(), topic, TopicRow::plus));
               nodes.add(NodeRow.of(node, seen, here, isLimited));
-              if (!seen.now().incomplete().isEmpty()) {
-                problems.add(new Problem(node.name(), Nodes.INCOMPLETE, seen.now().incomplete()));
-              }
             });
     List<TopicRow> byName = new ArrayList<>(topics.values());
     byName.sort(Comparator.comparing(TopicRow::topic));
+    List<Problem> problems = gathered.withIncomplete(seen -> seen.now().incomplete()).problems();
     return new ClusterCounters(byName, parts, nodes, problems);
   }
 

@@ -78,16 +78,14 @@ final class HealthAlerts {
    */
   static List<Alert> of(
       ClusterCounters snapshot, ClusterResponse cluster, List<String> unbalanced, Instant now) {
-    List<MemberResponse> members = cluster.members();
     List<Alert> found = new ArrayList<>();
-    Map<String, String> names = Nodes.names(members);
     for (String topic : unbalanced) {
       found.add(
           urgent(
               topic(topic), "The consistency check failed for %s: run herald verify %1$s.", topic));
     }
     cluster.replicationAlerts().forEach(text -> found.add(urgent(NODES, "%s", text)));
-    addNodes(snapshot, members, names, found);
+    addNodes(snapshot, cluster, found);
     List<ChannelRow> channels =
         snapshot.topics().stream().flatMap(topic -> topic.channels().stream()).toList();
     channels.stream()
@@ -190,12 +188,10 @@ final class HealthAlerts {
 
   /** Adds each node that is down or unhealthy, and once each reason why topics are missing. */
   private static void addNodes(
-      ClusterCounters snapshot,
-      List<MemberResponse> members,
-      Map<String, String> names,
-      List<Alert> found) {
+      ClusterCounters snapshot, ClusterResponse cluster, List<Alert> found) {
+    Map<String, String> names = Nodes.names(cluster.members());
     Set<String> down = new HashSet<>();
-    for (MemberResponse member : members) {
+    for (MemberResponse member : cluster.members()) {
       if (!member.reachable()) {
         down.add(member.httpAddress());
         String name = names.getOrDefault(member.httpAddress(), member.address());
@@ -214,16 +210,18 @@ final class HealthAlerts {
       }
     }
     for (NodeRow node : snapshot.nodes()) {
-      addNode(node, names.getOrDefault(node.node(), node.node()), snapshot.topics(), found);
+      String name = names.getOrDefault(node.node(), node.node());
+      if (!node.health().equals("OK")) {
+        String reason = cluster.withNames(node.health().replace("NOK - ", ""));
+        found.add(urgent(Paths.node(node.node()), "Node %s is unhealthy: %s.", name, reason));
+      }
+      addStorage(node, name, snapshot.topics(), found);
     }
   }
 
-  private static void addNode(NodeRow node, String name, List<TopicRow> topics, List<Alert> found) {
+  private static void addStorage(
+      NodeRow node, String name, List<TopicRow> topics, List<Alert> found) {
     String path = Paths.node(node.node());
-    if (!node.health().equals("OK")) {
-      String reason = node.health().replace("NOK - ", "");
-      found.add(urgent(path, "Node %s is unhealthy: %s.", name, reason));
-    }
     if (!node.archiveError().isEmpty()) {
       found.add(urgent(path, "Node %s has an archive error: %s.", name, node.archiveError()));
     }

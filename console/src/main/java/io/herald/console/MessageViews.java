@@ -163,7 +163,8 @@ record MessageViews(Nodes nodes) {
                   .map(message -> message.path("published_by").asText())
                   .filter(address -> address.contains(":") && !addresses.contains(address))
                   .forEach(address -> others.merge(host(address), 1, Integer::sum));
-              return new Publishers(traffic, connected, others, gathered.problems());
+              return new Publishers(
+                  traffic, connected, others, nodes.withAbsent(gathered.problems()));
             });
   }
 

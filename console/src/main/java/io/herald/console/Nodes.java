@@ -194,6 +194,19 @@ final class Nodes {
       return byName;
     }
 
+    /** Adds a problem for each response that knows why it is incomplete; "" means no reason. */
+    Gathered<A> withIncomplete(Function<A, String> reasonOf) {
+      List<Problem> all = new ArrayList<>(problems);
+      answers.forEach(
+          (node, answer) -> {
+            String reason = reasonOf.apply(answer);
+            if (!reason.isEmpty()) {
+              all.add(new Problem(node.name(), INCOMPLETE, reason));
+            }
+          });
+      return new Gathered<>(answers, all);
+    }
+
     /** Returns these responses, or throws the first error if there are none. */
     Gathered<A> orRefusal() {
       if (answers.isEmpty() && !problems.isEmpty()) {
@@ -312,6 +325,24 @@ final class Nodes {
                     new Problem(
                         name, "NODE_HIDDEN", "it requires your certificate; open its own console"))
             .toList();
+  }
+
+  /**
+   * Adds the members of a shared store's cluster that are down, and so were not asked. Their topics
+   * fail over, but their clients and audit logs do not.
+   */
+  List<Problem> withAbsent(List<Problem> problems) {
+    Set<String> asked = all().stream().map(Node::name).collect(toSet());
+    Stream<Problem> absent =
+        place.cluster().get().members().stream()
+            .filter(each -> !haveOwnTopics() && !each.reachable())
+            .filter(each -> !asked.contains(each.httpAddress()))
+            .map(
+                each ->
+                    new Problem(
+                        each.httpAddress().isEmpty() ? each.address() : each.httpAddress(),
+                        "the node is " + each.status()));
+    return Stream.concat(problems.stream(), absent).toList();
   }
 
   /** All nodes that can be queried, this one first. */

@@ -183,8 +183,17 @@ record NsqadminApi(
     }
   }
 
+  /** A node's topics, and why some may be missing; "" if none are. */
+  private record Reported(List<TopicStats> topics, String incomplete) {
+    static Reported of(JsonNode stats, Node node, String host) {
+      return new Reported(
+          NsqadminResponses.topics(stats, node.name(), host, Instant.now().getEpochSecond()),
+          stats.path("incomplete").asText());
+    }
+  }
+
   /** The {@code /stats} of the given nodes; fails if none responds. */
-  private CompletionStage<Gathered<List<TopicStats>>> stats(
+  private CompletionStage<Gathered<Reported>> stats(
       ConsoleUser user, Set<String> names, String query) {
     Map<String, String> hosts =
         place.directory().nodes().stream()
@@ -200,12 +209,8 @@ record NsqadminApi(
                     .get(node, user, "/stats?format=json&include_mem=false" + query)
                     .thenApply(
                         stats ->
-                            NsqadminResponses.topics(
-                                stats,
-                                node.name(),
-                                hosts.getOrDefault(node.name(), node.host()),
-                                Instant.now().getEpochSecond())))
-        .thenApply(NsqadminApi::orUpstreamError);
+                            Reported.of(stats, node, hosts.getOrDefault(node.name(), node.host()))))
+        .thenApply(all -> orUpstreamError(all).withIncomplete(Reported::incomplete));
   }
 
   private static <A> Gathered<A> orUpstreamError(Gathered<A> gathered) {
@@ -216,8 +221,8 @@ record NsqadminApi(
     return gathered;
   }
 
-  private static List<TopicStats> all(Gathered<List<TopicStats>> gathered) {
-    return gathered.answers().values().stream().flatMap(List::stream).toList();
+  private static List<TopicStats> all(Gathered<Reported> gathered) {
+    return gathered.answers().values().stream().flatMap(each -> each.topics().stream()).toList();
   }
 
   private static String warning(List<Problem> problems) {
@@ -282,7 +287,7 @@ record NsqadminApi(
   private CompletionStage<Counters> counters(ConsoleUser user) {
     return watch
         .observe(user)
-        .thenApply(NsqadminApi::orUpstreamError)
+        .thenApply(all -> orUpstreamError(all).withIncomplete(seen -> seen.now().incomplete()))
         .thenApply(all -> new Counters(counters(all, user), warning(all.problems())));
   }
 

@@ -702,7 +702,7 @@ final class Views {
             .filter(deed -> deed.text().toLowerCase(Locale.ROOT).contains(filter))
             .toList();
     List<Action> page = deeds.stream().skip(offset).limit(ROWS_DEFAULT).toList();
-    return new Audit(deeds.size(), page, gathered.problems());
+    return new Audit(deeds.size(), page, nodes.withAbsent(gathered.problems()));
   }
 
   private CompletionStage<Finder.Found> find(ConsoleUser user, QueryParameters query) {

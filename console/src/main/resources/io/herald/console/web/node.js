@@ -30,7 +30,7 @@ export function draw(page, data) {
     </dl>
     ${node.herald ? charts(data.history, ['published', 'finished'], {count}) : nothing}
     <dl class="facts">
-      ${entry('Health', node.health)}
+      ${entry('Health', node.health.replace('NOK - ', 'unhealthy: '))}
       ${entry('Uptime', duration(Date.now() - node.start_time * 1000))}
       ${node.disk.free_bytes ? entry('Disk free', bytes(node.disk.free_bytes)) : nothing}
       ${memory?.heap_in_use_bytes ? entry('Heap in use', `${bytes(memory.heap_in_use_bytes)} of ${bytes(memory.heap_in_use_bytes + memory.heap_idle_bytes)}`) : nothing}

@@ -50,7 +50,7 @@ function table(page, data) {
         ${sorter(page, 'deferred', 'Deferred', {wide: true})}
         ${sorter(page, 'oldest', 'Oldest', {wide: true})}
         ${sorter(page, 'consumers', 'Consumers')}
-        ${sorter(page, 'size', data.rows.some(row => row.disk_bytes < 0) ? 'Uncompressed' : 'On disk', {wide: true})}
+        ${sorter(page, 'size', data.rows.some(row => row.disk_bytes < 0) ? 'Uncompressed' : 'On disk', {wide: page.sorting.sort !== 'size'})}
       </tr></thead>
       <tbody>${repeat(data.rows, row => row.topic, row => [topicRow(page, row, lines.get(row.topic)), page.state.unfolded.has(row.topic) ? row.channels.map(channelRow) : nothing])}</tbody>
     </table></div>
@@ -68,6 +68,7 @@ function topicRow(page, row, published) {
       ? html`<button class="fold" aria-expanded=${isOpen} aria-label="Channels of ${row.topic}" @click=${fold}>${isOpen ? '▾' : '▸'}</button>`
       : html`<span class="fold"></span>`,
     hour: spark(published),
+    isBySize: page.sorting.sort === 'size',
     stored: row.disk_bytes < 0 ? html`<span title="The size on disk is not known with Cassandra">${bytes(row.stored_bytes)}</span>` : bytes(row.disk_bytes)
   });
 }
@@ -75,7 +76,7 @@ function topicRow(page, row, published) {
 const channelRow = row => line(row, row.received_per_second, {});
 
 /** A topic, or one of its channels. */
-const line = (row, incoming, {fold = nothing, hour = nothing, stored = nothing}) => html`<tr class=${row.channel ? 'inner' : ''}>
+const line = (row, incoming, {fold = nothing, hour = nothing, stored = nothing, isBySize = false}) => html`<tr class=${row.channel ? 'inner' : ''}>
   <td class="name">${fold}${linked(row)}</td>
   <td class="wide">${hour}</td>
   <td class="n">${rate(incoming)}</td>
@@ -85,7 +86,7 @@ const line = (row, incoming, {fold = nothing, hour = nothing, stored = nothing})
   <td class="n wide">${count(row.deferred)}</td>
   <td class="n wide">${age(row.oldest_at)}</td>
   ${consumers(row)}
-  <td class="n wide">${stored}</td></tr>`;
+  <td class="n ${isBySize ? '' : 'wide'}">${stored}</td></tr>`;
 
 async function create(page) {
   const given = await ask({
