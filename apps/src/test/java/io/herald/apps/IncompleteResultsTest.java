@@ -246,6 +246,7 @@ class IncompleteResultsTest {
           new ArrayList<>(
               List.of(
                   "--store=replicated",
+                  "--rebalance-interval=1h", // nodes respond at different moments
                   "--node-name=n" + node,
                   "--data-path=" + data.resolve("n" + node),
                   "--broadcast-address=127.0.0.1",

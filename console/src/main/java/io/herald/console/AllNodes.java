@@ -138,6 +138,9 @@ public final class AllNodes {
     CompletionStage<Outcome> outcome;
     if (one.isPresent()) {
       outcome = ask(List.of(nodes.named(one.get())), user, method, path, body);
+    } else if (method.equals("GET") && path.equals(STATS)) {
+      List<Node> asked = nodes.all();
+      outcome = ask(asked, user, method, path, new byte[0]).thenApply(it -> withJoined(it, asked));
     } else if (method.equals("GET")) {
       outcome = ask(concerned(path, query), user, method, path, new byte[0]);
     } else {
@@ -161,12 +164,22 @@ public final class AllNodes {
         .thenApply(Changes::outcome);
   }
 
+  /** A starting node delays its statistics. Meanwhile, another may join and take over topics. */
+  private Outcome withJoined(Outcome outcome, List<Node> asked) {
+    List<Problem> problems = new ArrayList<>(outcome.problems());
+    List<String> names = asked.stream().map(Node::name).toList();
+    nodes.all().stream()
+        .filter(node -> !names.contains(node.name()))
+        .forEach(node -> problems.add(new Problem(node.name(), "it joined during the request")));
+    return new Outcome(outcome.answers(), problems);
+  }
+
   /**
-   * The nodes that must receive a request. Counters, replicas and settings are per node; any node
-   * that hosts the topic can serve everything else.
+   * The nodes that must receive a request. Replicas and settings are per node; any node that hosts
+   * the topic can serve everything else.
    */
   private List<Node> concerned(String path, QueryParameters query) {
-    if (path.equals(STATS) || path.equals(REPLICAS) || path.startsWith(Changes.CONFIG)) {
+    if (path.equals(REPLICAS) || path.startsWith(Changes.CONFIG)) {
       return nodes.all();
     }
     if (path.equals(AUDIT)) {
