@@ -172,7 +172,7 @@ func (c Cluster) post(target, body string) (err error) {
 		}
 		text, _ := io.ReadAll(response.Body)
 		response.Body.Close()
-		if response.StatusCode == http.StatusOK {
+		if response.StatusCode/100 == 2 { // 207 means that some nodes are down
 			return nil
 		}
 		err = fmt.Errorf("%s: %s", response.Status, text)

@@ -46,7 +46,7 @@ record Subject(String topic, String channel) {
       command.preprocessor(
           (reversed, spec, unused, info) -> {
             splitFirstArgument(reversed, spec);
-            return false; // picocli goes on to parse the arguments
+            return false; // picocli still parses the arguments
           });
     }
 

@@ -38,7 +38,8 @@ abstract class HttpStatsScenario extends ClientScenario {
       JsonNode stats = stats("&topic=" + topic);
 
       assertThat(keys(stats))
-          .filteredOn(key -> !Set.of("connections", "disk").contains(key)) // nsqd has none
+          .filteredOn(
+              key -> !Set.of("connections", "disk", "incomplete").contains(key)) // nsqd has none
           .containsExactlyInAnyOrder(
               "version", "health", "start_time", "topics", "memory", "producers");
       assertThat(keys(stats.get("memory")))
