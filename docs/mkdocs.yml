@@ -62,6 +62,7 @@ nav:
       - docs/guide/monitoring.md
       - docs/guide/console.md
   - Troubleshoot:
+      - docs/guide/backlog.md
       - docs/guide/trace.md
       - docs/guide/timeline.md
       - docs/guide/verify.md

@@ -247,9 +247,10 @@ class AdminCommandsTest {
     lines("publish", "c", "later", "--delay", "1h");
     expect("paused channel one of topic c", "channel", "pause", "c", "one");
     assertThat(lines("channel", "describe", "c", "one"))
-        .containsExactly(
+        .startsWith(
             "CHANNEL  DEPTH  IN FLIGHT  DEFERRED  REQUEUED  TIMED OUT  PAUSED",
-            "one      1      0          1         0         0          yes");
+            "one      1      0          1         0         0          yes")
+        .anyMatch(line -> line.startsWith("c/one is paused, with 1 message waiting."));
     assertThat(lines("topic", "describe", "c").subList(6, 9))
         .extracting(line -> line.replaceAll("  +", "|"))
         .satisfies(

@@ -131,7 +131,8 @@ class AllNodesTest {
     assertThat(json("topic describe orders").path("messages").asInt()).isEqualTo(3);
     assertThat(json("topic describe orders --this-node").path("messages").asInt()).isEqualTo(1);
     assertThat(json("channel describe orders billing").path("depth").asInt()).isEqualTo(3);
-    assertThat(text("channel describe orders billing").lines()).hasSize(4);
+    assertThat(text("channel describe orders billing"))
+        .contains(http(0), http(1), "orders/billing has 3 messages and no consumer.");
     assertThat(text("channel list orders --interval=0")).containsPattern("\nbilling +3 ");
     assertThat(text("channel peek orders billing"))
         .containsSubsequence("first", "second", "third", "3 of 3 ready messages");

@@ -151,6 +151,7 @@ class OpenApiTest {
             "GET /info")) {
       both(request);
     }
+    nsqd.call(200, "GET /diagnosis", "");
   }
 
   private void callNode() throws Exception {

@@ -40,22 +40,13 @@ final class AlertAges {
   }
 
   private static Alert aged(Alert alert, Beginning beginning, Instant now) {
-    boolean isWaiting = alert.oldestAt() > 0;
-    Instant from = isWaiting ? Instant.ofEpochMilli(alert.oldestAt()) : beginning.at();
-    Duration age = Duration.between(from, now);
-    if (age.toMinutes() < 1) {
+    Duration age = Duration.between(beginning.at(), now);
+    if (alert.isAboutChannel() || age.toMinutes() < 1) {
       return alert;
     }
-    String words = isWaiting ? "The oldest has waited" : "This has lasted";
-    return new Alert(
-        alert.isUrgent(),
-        "%s %s%s%s."
-            .formatted(
-                alert.text(),
-                words,
-                isWaiting || beginning.isExact() ? " " : " at least ",
-                HealthAlerts.age(age)),
-        alert.path(),
-        alert.oldestAt());
+    String text =
+        "%s This has lasted %s%s."
+            .formatted(alert.text(), beginning.isExact() ? "" : "at least ", HealthAlerts.age(age));
+    return new Alert(alert.isUrgent(), text, alert.path());
   }
 }

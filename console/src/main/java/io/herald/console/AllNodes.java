@@ -69,6 +69,10 @@ public final class AllNodes {
         if (isForAll(request) && !request.getUri().getPathString().startsWith("/v1/")) {
           return console.get().askAll(request);
         }
+        if (isDiagnosisOfAll(request)) {
+          return own.handle(request)
+              .thenCompose(answer -> console.get().diagnoseAll(request, answer));
+        }
         return topicOfStats(request).filter(runsElsewhere).isPresent()
             ? own.handle(request)
                 .thenCompose(answer -> console.get().addOwnerStats(request, answer))
@@ -89,6 +93,16 @@ public final class AllNodes {
   private static boolean isForAll(HttpRequest request) {
     String query = request.getUri().rawQueryString().orElse("");
     return ("&" + query + "&").contains("&" + FOR_ALL + "=true&");
+  }
+
+  private static boolean isDiagnosisOfAll(HttpRequest request) {
+    try {
+      return request.getUri().getPathString().equals("/diagnosis")
+          && !QueryParameters.parse(request.getUri().rawQueryString().orElse(""))
+              .isTrue(OwnerStats.LOCAL);
+    } catch (HttpError malformed) {
+      return false; // the endpoint rejects it
+    }
   }
 
   /** The topic of a request for {@code /stats} that is not limited to this node. */

@@ -11,12 +11,14 @@ import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.config.Secrets;
 import io.herald.console.CounterPoller.Observation;
-import io.herald.console.NodeCounters.ChannelCounters;
 import io.herald.console.NodeCounters.Disk;
 import io.herald.console.NodeCounters.TopicCounters;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
+import io.herald.http.diagnosis.ChannelPart;
+import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.diagnosis.ChannelState.Coverage;
 import io.herald.http.response.DiskUsage;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -104,14 +106,14 @@ record ClusterCounters(
       TopicCounters before = now.counts().value(INHERITED) == inherited ? last : now;
       Map<String, Counts> older = new HashMap<>();
       if (before != null) {
-        before.channels().forEach(each -> older.put(each.channelName(), each.counts()));
+        before.channels().forEach(each -> older.put(each.channel(), each.counts()));
       }
       List<ChannelRow> channels = new ArrayList<>(now.channels().size());
       Counts ofChannels = NONE;
       double finished = 0;
-      for (ChannelCounters each : now.channels()) {
-        Counts earlier = older.getOrDefault(each.channelName(), NONE);
-        ChannelRow row = ChannelRow.of(now.topicName(), each, earlier, seconds);
+      for (ChannelPart each : now.channels()) {
+        Counts earlier = older.getOrDefault(each.channel(), NONE);
+        ChannelRow row = ChannelRow.of(node, now.topicName(), each, earlier, seconds);
         channels.add(row);
         ofChannels = ofChannels.plus(each.counts());
         finished += row.finishedPerSecond();
@@ -189,7 +191,7 @@ record ClusterCounters(
       int consumers,
       double receivedPerSecond,
       double finishedPerSecond,
-      double timedOutPerSecond)
+      @JsonIgnore Map<String, ChannelPart> parts)
       implements Unfinished {
 
     @Override
@@ -197,20 +199,23 @@ record ClusterCounters(
       return counts;
     }
 
-    private static ChannelRow of(String topic, ChannelCounters now, Counts before, double seconds) {
+    private static ChannelRow of(
+        String node, String topic, ChannelPart now, Counts before, double seconds) {
       return new ChannelRow(
           topic,
-          now.channelName(),
+          now.channel(),
           now.isPaused(),
           now.orderBy(),
           now.counts(),
-          now.clientCount(),
+          now.consumers(),
           rate(MESSAGES, now.counts(), before, seconds),
           rate(FINISHED, now.counts(), before, seconds),
-          rate(TIMED_OUT, now.counts(), before, seconds));
+          Map.of(node, now));
     }
 
     private ChannelRow plus(ChannelRow other) {
+      Map<String, ChannelPart> both = new HashMap<>(parts);
+      both.putAll(other.parts);
       return new ChannelRow(
           topic,
           channel,
@@ -220,7 +225,13 @@ record ClusterCounters(
           consumers + other.consumers,
           add(receivedPerSecond, other.receivedPerSecond),
           add(finishedPerSecond, other.finishedPerSecond),
-          add(timedOutPerSecond, other.timedOutPerSecond));
+          both);
+    }
+
+    /** An empty name selects all. */
+    boolean isSelectedBy(String topicName, String channelName) {
+      return (topicName.isEmpty() || topicName.equals(topic))
+          && (channelName.isEmpty() || channelName.equals(channel));
     }
 
     @JsonProperty
@@ -362,6 +373,33 @@ record ClusterCounters(
                 .filter(each -> each.topic().equals(topic))
                 .forEach(part -> byNode.put(node, part)));
     return byNode;
+  }
+
+  /** Whether all nodes have responded and have loaded their topics. */
+  boolean hasAllNodes() {
+    return problems.isEmpty();
+  }
+
+  /**
+   * The input of a diagnosis for each selected channel.
+   *
+   * @param names the display names of the nodes, by address
+   * @param isOneNode whether the console cannot query the other nodes
+   */
+  List<ChannelState> states(
+      Predicate<ChannelRow> isSelected, Map<String, String> names, boolean isOneNode) {
+    Coverage coverage = Coverage.of(isOneNode, hasAllNodes());
+    List<ChannelState> states = new ArrayList<>();
+    for (TopicRow topic : topics) {
+      for (ChannelRow channel : topic.channels()) {
+        if (isSelected.test(channel)) {
+          Map<String, ChannelPart> named = new TreeMap<>();
+          channel.parts().forEach((node, part) -> named.put(names.getOrDefault(node, node), part));
+          states.add(new ChannelState(topic.topic(), named, coverage));
+        }
+      }
+    }
+    return states;
   }
 
   /** The sum of the nodes' known rates. */

@@ -250,6 +250,15 @@ public final class ConsoleSite implements HttpSite {
             .exceptionally(failure -> Responses.problem(HttpError.of(failure)));
   }
 
+  /** Replaces this node's response to {@code /diagnosis}, unless it has rejected the request. */
+  CompletionStage<HttpResponse> diagnoseAll(HttpRequest request, HttpResponse own) {
+    return own.status().isFailure()
+        ? completedFuture(own)
+        : metered(request, once -> views.diagnoses(ConsoleUser.of(once, gate)))
+            .thenApply(listing -> Responses.own(Responses.json(listing)))
+            .exceptionally(failure -> Responses.problem(HttpError.of(failure)));
+  }
+
   /**
    * Runs work that queries nodes, and charges their responses to the client budget until it is
    * done.

@@ -1,14 +1,13 @@
 package io.herald.console;
 
-import static io.herald.broker.stats.Count.GAVE_UP_AT;
 import static io.herald.console.Paths.channel;
 import static io.herald.console.Paths.topic;
 
-import io.herald.config.OrderBy;
 import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.ClusterCounters.NodeRow;
 import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Problem;
+import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.DiskUsage;
 import io.herald.http.response.MemberResponse;
@@ -16,36 +15,23 @@ import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** Finds problems that need an operator's attention, most urgent first. Has no side effects. */
 final class HealthAlerts {
-  /** The page of all nodes, where lost nodes can be removed. */
+  /** The page of all nodes and Raft groups. */
   private static final String NODES = "nodes";
 
   /** How many items of one kind are listed by name; the rest are only counted. */
   private static final int NAMED_MAX = 3;
-
-  /** Timeouts are reported only if there is more than one per this many finished messages. */
-  private static final int TIMEOUTS_ONE_IN = 100;
-
-  /** The age of a channel's oldest waiting message above which the channel is reported. */
-  private static final Duration OLD = Duration.ofMinutes(10);
-
-  /** How long a channel is reported after a client last discarded one of its messages. */
-  private static final Duration GAVE_UP_SHOWN = Duration.ofDays(1);
-
-  private static final double TIMEOUTS_MIN_PER_SECOND = 0.1;
 
   private HealthAlerts() {}
 
@@ -54,12 +40,11 @@ final class HealthAlerts {
    *
    * @param isUrgent whether messages are rejected, missing, or piling up without limit
    * @param path the page where it can be fixed, relative to the console's root
-   * @param oldestAt for a backlog, the publish time of the oldest message in Unix milliseconds;
-   *     otherwise 0
+   * @param isAboutChannel whether it is a {@link ChannelWarning}, which states its own age
    */
-  record Alert(boolean isUrgent, String text, String path, long oldestAt) {
+  record Alert(boolean isUrgent, String text, String path, boolean isAboutChannel) {
     Alert(boolean isUrgent, String text, String path) {
-      this(isUrgent, text, path, 0);
+      this(isUrgent, text, path, false);
     }
   }
 
@@ -77,7 +62,10 @@ final class HealthAlerts {
    * @param unbalanced topics in which messages are missing
    */
   static List<Alert> of(
-      ClusterCounters snapshot, ClusterResponse cluster, List<String> unbalanced, Instant now) {
+      ClusterCounters snapshot,
+      ClusterResponse cluster,
+      List<String> unbalanced,
+      List<ChannelWarning> warnings) {
     List<Alert> found = new ArrayList<>();
     for (String topic : unbalanced) {
       found.add(
@@ -88,14 +76,8 @@ final class HealthAlerts {
     addNodes(snapshot, cluster, found);
     List<ChannelRow> channels =
         snapshot.topics().stream().flatMap(topic -> topic.channels().stream()).toList();
-    channels.stream()
-        .filter(each -> hasRecentDiscards(each, now))
-        .sorted(Comparator.comparingLong(ChannelRow::gaveUp).reversed())
-        .limit(NAMED_MAX)
-        .forEach(each -> found.add(gaveUp(each)));
-    addOrdering(channels, found);
-    addBacklogs(channels, found);
-    addNeglectedChannels(channels, now, found);
+    warnings.forEach(
+        each -> found.add(new Alert(each.isUrgent(), each.text(), path(each, channels), true)));
     snapshot.topics().stream()
         .filter(topic -> topic.channels().isEmpty() && topic.waiting() > 0)
         .sorted(Comparator.comparingLong(TopicRow::waiting).reversed())
@@ -105,85 +87,26 @@ final class HealthAlerts {
     return found;
   }
 
-  /** Adds ordered channels that have reached their limit or have blocked keys. */
-  private static void addOrdering(List<ChannelRow> channels, List<Alert> found) {
-    name(
-        found,
-        channels.stream().filter(ChannelRow::isLimitReached).toList(),
-        true,
-        "%1$s has stopped reading ahead, because too many of its %2$s wait for their keys.",
-        "message",
-        HealthAlerts::keys);
-    channels.stream()
-        .filter(each -> each.blockedKeys() > 0)
-        .sorted(Comparator.comparingLong(ChannelRow::blockedKeys).reversed())
-        .limit(NAMED_MAX)
-        .forEach(each -> found.add(blocked(each)));
-  }
-
-  private static Alert blocked(ChannelRow channel) {
-    return urgent(
-        keys(channel),
-        "%s/%s has %s. Retry or skip the failed messages.",
-        channel.topic(),
-        channel.channel(),
-        count(channel.blockedKeys(), "blocked " + (isByPartition(channel) ? "partition" : "key")));
-  }
-
-  private static boolean isByPartition(ChannelRow channel) {
-    return channel.orderBy().equals(OrderBy.PARTITION.toString());
-  }
-
-  private static String keys(ChannelRow channel) {
-    return channel(channel) + "?tab=keys";
-  }
-
-  /** Adds channels whose messages are stuck: dead letters, no consumer, or paused. */
-  private static void addBacklogs(List<ChannelRow> channels, List<Alert> found) {
-    name(
-        found,
-        channels.stream().filter(each -> each.waiting() > 0 && isDeadLetters(each)).toList(),
-        false,
-        "%1$s holds %2$s that consumers could not process.",
-        "dead letter",
-        letters -> source(letters, channels));
-    name(
-        found,
-        channels.stream()
-            .filter(each -> each.waiting() > 0 && each.consumers() == 0 && !isDeadLetters(each))
-            .filter(each -> !each.isPaused())
-            .toList(),
-        true,
-        "%1$s has %2$s and no consumer.",
-        "message",
-        Paths::channel);
-    name(
-        found,
-        channels.stream().filter(each -> each.waiting() > 0 && each.isPaused()).toList(),
-        false,
-        "%1$s is paused, with %2$s waiting.",
-        "message",
-        Paths::channel);
-  }
-
-  /** Adds channels that are about to expire, time out often, or have old messages. */
-  private static void addNeglectedChannels(
-      List<ChannelRow> channels, Instant now, List<Alert> found) {
-    channels.stream()
-        .filter(each -> each.expiresAt() > 0)
-        .sorted(Comparator.comparingLong(ChannelRow::expiresAt))
-        .limit(NAMED_MAX)
-        .forEach(each -> found.add(expires(each)));
-    channels.stream()
-        .filter(HealthAlerts::timesOut)
-        .sorted(Comparator.comparingDouble(ChannelRow::timedOutPerSecond).reversed())
-        .limit(NAMED_MAX)
-        .forEach(each -> found.add(timeouts(each)));
-    channels.stream()
-        .filter(each -> each.consumers() > 0 && each.oldestAt() > 0)
-        .min(Comparator.comparingLong(ChannelRow::oldestAt))
-        .filter(each -> now.toEpochMilli() - each.oldestAt() > OLD.toMillis())
-        .ifPresent(oldest -> found.add(old(oldest, now)));
+  /** The page on which an operator can act on the warning. */
+  private static String path(ChannelWarning warning, List<ChannelRow> channels) {
+    if (warning.topic().isEmpty()) {
+      return "topics?sort=waiting&descending=true";
+    }
+    String page = channel(warning.topic(), warning.channel());
+    return switch (warning.kind()) {
+      case DISCARDED -> page + "?tab=gave_up";
+      case EXPIRING -> page + "?tab=settings";
+      case DROPPED -> topic(warning.topic());
+      case BACKLOG ->
+          switch (warning.cause().orElseThrow()) {
+            case TOPIC_PAUSED -> topic(warning.topic());
+            case BLOCKED_KEYS, READ_AHEAD_LIMIT, BUSY_KEYS -> page + "?tab=keys";
+            case OLD_MESSAGE -> page + "?tab=inflight";
+            case RATE_LIMIT -> page + "?tab=settings";
+            case DEAD_LETTERS -> source(warning.topic(), channels).orElse(page);
+            default -> page;
+          };
+    };
   }
 
   /** Adds each node that is down or unhealthy, and once each reason why topics are missing. */
@@ -195,18 +118,19 @@ final class HealthAlerts {
       if (!member.reachable()) {
         down.add(member.httpAddress());
         String name = names.getOrDefault(member.httpAddress(), member.address());
-        found.add(urgent(NODES, "%s", member.absence(name)));
+        String path = member.httpAddress().isEmpty() ? NODES : Paths.node(member.httpAddress());
+        found.add(urgent(path, "%s", member.absence(name)));
       }
     }
     Set<String> reasons = new HashSet<>();
     for (Problem each : snapshot.problems()) {
       String name = names.getOrDefault(each.node(), each.node());
+      String path = Paths.node(each.node());
       if (each.hasResponded() && reasons.add(each.message())) {
-        String path = Paths.node(each.node());
         found.add(
             other(path, "The numbers are incomplete. Node %s reports: %s.", name, each.message()));
       } else if (!each.hasResponded() && !down.contains(each.node())) {
-        found.add(urgent(NODES, "Node %s is not responding: %s.", name, each.message()));
+        found.add(urgent(path, "Node %s is not responding: %s.", name, each.message()));
       }
     }
     for (NodeRow node : snapshot.nodes()) {
@@ -245,57 +169,16 @@ final class HealthAlerts {
     }
   }
 
-  /** Lists the longest queues by name and counts the rest. */
-  private static void name(
-      List<Alert> found,
-      List<ChannelRow> channels,
-      boolean isUrgent,
-      String sentence,
-      String thing,
-      Function<ChannelRow, String> path) {
-    channels.stream()
-        .sorted(Comparator.comparingLong(ChannelRow::waiting).reversed())
-        .limit(NAMED_MAX)
-        .map(
-            each ->
-                new Alert(
-                    isUrgent,
-                    String.format(
-                        Locale.ROOT,
-                        sentence,
-                        each.topic() + "/" + each.channel(),
-                        count(each.waiting(), thing)),
-                    path.apply(each),
-                    each.oldestAt()))
-        .forEach(found::add);
-    int others = channels.size() - NAMED_MAX;
-    if (others > 0) {
-      String text = "The same is true of %s.".formatted(count(others, "other channel"));
-      found.add(new Alert(isUrgent, text, "topics?sort=waiting&descending=true"));
-    }
-  }
-
   /** The page for redriving dead letters: their source channel, if the topic name identifies it. */
-  private static String source(ChannelRow letters, List<ChannelRow> channels) {
+  private static Optional<String> source(String deadLetterTopic, List<ChannelRow> channels) {
     return channels.stream()
         .filter(
             each ->
                 DeadLetterTopic.of(new TopicName(each.topic()), new ChannelName(each.channel()), "")
                     .value()
-                    .equals(letters.topic()))
+                    .equals(deadLetterTopic))
         .findFirst()
-        .map(each -> channel(each) + "?tab=dead")
-        .orElse(channel(letters));
-  }
-
-  private static Alert old(ChannelRow channel, Instant now) {
-    Duration age = Duration.ofMillis(now.toEpochMilli() - channel.oldestAt());
-    return new Alert(
-        false,
-        "The oldest unfinished message is %s old, in %s/%s."
-            .formatted(age(age), channel.topic(), channel.channel()),
-        channel.orderBy().isEmpty() ? channel(channel) : keys(channel),
-        now.toEpochMilli()); // the text already contains the age
+        .map(each -> channel(each) + "?tab=dead");
   }
 
   /** A duration of at least a minute, in its largest unit. */
@@ -305,56 +188,12 @@ final class HealthAlerts {
         : age.toHours() > 0 ? count(age.toHours(), "hour") : count(age.toMinutes(), "minute");
   }
 
-  private static Alert expires(ChannelRow channel) {
-    return other(
-        channel(channel) + "?tab=settings",
-        "%s/%s has no consumer and will be deleted at %s because of its"
-            + " expire-unused setting.",
-        channel.topic(),
-        channel.channel(),
-        Instant.ofEpochMilli(channel.expiresAt()).truncatedTo(ChronoUnit.MINUTES));
-  }
-
-  private static boolean hasRecentDiscards(ChannelRow channel, Instant now) {
-    Instant last = Instant.ofEpochSecond(0, channel.counts().value(GAVE_UP_AT));
-    return channel.gaveUp() > 0 && last.plus(GAVE_UP_SHOWN).isAfter(now);
-  }
-
-  private static Alert gaveUp(ChannelRow channel) {
-    return urgent(
-        channel(channel) + "?tab=gave_up",
-        "Consumers of %s/%s have probably discarded %s, because their client gives up after five"
-            + " attempts. Set MaxAttempts (go-nsq) or max_tries (pynsq) to 0, and set the"
-            + " channel's max-attempts. The Discarded tab lists the latest ones.",
-        channel.topic(),
-        channel.channel(),
-        count(channel.gaveUp(), "message"));
-  }
-
-  private static Alert timeouts(ChannelRow channel) {
-    return other(
-        channel(channel),
-        "In %s/%s, %.1f messages per second are timing out.",
-        channel.topic(),
-        channel.channel(),
-        channel.timedOutPerSecond());
-  }
-
   private static Alert kept(TopicRow topic) {
     return other(
         topic(topic.topic()),
         "%s is holding %s until it has a channel.",
         topic.topic(),
         count(topic.waiting(), "message"));
-  }
-
-  private static boolean timesOut(ChannelRow channel) {
-    return channel.timedOutPerSecond() >= TIMEOUTS_MIN_PER_SECOND
-        && channel.timedOutPerSecond() * TIMEOUTS_ONE_IN > channel.finishedPerSecond();
-  }
-
-  private static boolean isDeadLetters(ChannelRow channel) {
-    return channel.channel().equals(DeadLetterTopic.REDRIVE.value());
   }
 
   private static String count(long number, String thing) {

@@ -1,12 +1,17 @@
 package io.herald.console;
 
+import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.Nodes.Gathered;
+import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.diagnosis.ChannelWarning;
+import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ClusterResponse;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 
 /**
  * The current {@link HealthAlerts}, with what one snapshot cannot show: how long each has lasted,
@@ -35,10 +40,20 @@ final class HealthMonitor {
   /** The alerts that the user may see. */
   List<Alert> alerts(ClusterCounters snapshot, ClusterResponse members, ConsoleUser user) {
     Instant now = Instant.now();
-    List<Alert> found = HealthAlerts.of(snapshot, members, unbalanced(user), now);
+    List<ChannelWarning> warnings = ChannelWarning.of(states(snapshot, any -> true), now);
+    List<Alert> found = HealthAlerts.of(snapshot, members, unbalanced(user), warnings);
     return user.caller().isLimited()
         ? found
         : ages.addTo(found, now); // only an unrestricted caller sees all alerts
+  }
+
+  /** The diagnoses of a channel, a topic or the cluster; an empty name selects all. */
+  List<Diagnosis> diagnoses(ClusterCounters snapshot, String topic, String channel) {
+    return Diagnosis.of(states(snapshot, row -> row.isSelectedBy(topic, channel)), Instant.now());
+  }
+
+  private List<ChannelState> states(ClusterCounters snapshot, Predicate<ChannelRow> isSelected) {
+    return snapshot.states(isSelected, nodes.names(), !nodes.hidden().isEmpty());
   }
 
   /**

@@ -1,17 +1,14 @@
 package io.herald.console;
 
-import static io.herald.broker.stats.Count.*;
-import static io.herald.broker.stats.Count.BLOCKED_DEPTH;
-
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.Broker;
 import io.herald.broker.stats.BrokerStats;
-import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.DiskStats;
 import io.herald.broker.stats.TopicStats;
 import io.herald.config.HeraldVersion;
+import io.herald.http.diagnosis.ChannelPart;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,13 +58,6 @@ record NodeCounters(
   /** The disk of the data directory; 0 if unknown. */
   record Disk(long freeBytes, long minFreeBytes) {}
 
-  /** Reads the counters of a topic or channel from its object in {@code /stats}. */
-  static Counts counts(JsonNode json) {
-    Counts counts = Counts.of(count -> json.path(count.field()).asLong());
-    counts.set(DEPTH, counts.value(DEPTH) + counts.value(BLOCKED_DEPTH));
-    return counts;
-  }
-
   /** A topic on one node. */
   record TopicCounters(
       String topicName,
@@ -75,14 +65,14 @@ record NodeCounters(
       boolean isOrdered,
       Counts counts,
       long partitions,
-      List<ChannelCounters> channels) {
+      List<ChannelPart> channels) {
     TopicCounters {
-      channels = named(channels, ChannelCounters::channelName);
+      channels = named(channels, ChannelPart::channel);
     }
 
     static TopicCounters of(TopicStats topic) {
-      List<ChannelCounters> channels = new ArrayList<>();
-      topic.channels().values().forEach(channel -> channels.add(ChannelCounters.of(channel)));
+      List<ChannelPart> channels = new ArrayList<>();
+      topic.channels().values().forEach(channel -> channels.add(ChannelPart.of(topic, channel)));
       return new TopicCounters(
           topic.name().value(),
           topic.paused(),
@@ -94,44 +84,15 @@ record NodeCounters(
 
     @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
     static TopicCounters read(JsonNode topic) {
-      List<ChannelCounters> channels = new ArrayList<>();
-      topic.path("channels").forEach(channel -> channels.add(ChannelCounters.read(channel)));
+      List<ChannelPart> channels = new ArrayList<>();
+      topic.path("channels").forEach(channel -> channels.add(ChannelPart.read(topic, channel)));
       return new TopicCounters(
           topic.path("topic_name").textValue(),
           topic.path("paused").asBoolean(),
           topic.path("ordered").asBoolean(),
-          NodeCounters.counts(topic),
+          Counts.of(count -> topic.path(count.field()).asLong()),
           topic.path("partitions").asLong(),
           channels);
-    }
-  }
-
-  /** A channel on one node; {@code orderBy} is empty if it is not ordered. */
-  record ChannelCounters(
-      String channelName, boolean isPaused, String orderBy, Counts counts, int clientCount) {
-    static ChannelCounters of(ChannelStats channel) {
-      return new ChannelCounters(
-          channel.name().value(),
-          channel.paused(),
-          channel.orderBy().toString(),
-          Counts.of(channel::total),
-          channel.clientCount());
-    }
-
-    static ChannelCounters read(JsonNode channel) {
-      Counts counts = NodeCounters.counts(channel);
-      if (!channel.hasNonNull(FINISHED.field())) {
-        // nsqd does not count FINs. This value differs from the FIN count by a constant, so the
-        // rates match.
-        long unfinished = counts.value(DEPTH) + counts.value(IN_FLIGHT) + counts.value(DEFERRED);
-        counts.set(FINISHED, counts.value(MESSAGES) - unfinished);
-      }
-      return new ChannelCounters(
-          channel.path("channel_name").textValue(),
-          channel.path("paused").asBoolean(),
-          channel.path("order_by").asText(""),
-          counts,
-          channel.path("client_count").asInt());
     }
   }
 

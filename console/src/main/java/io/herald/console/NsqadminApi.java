@@ -28,6 +28,7 @@ import io.herald.console.NsqadminResponses.NodeTopics;
 import io.herald.console.NsqadminResponses.Topic;
 import io.herald.console.NsqadminResponses.TopicStats;
 import io.herald.console.NsqadminResponses.Topics;
+import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -297,11 +298,10 @@ record NsqadminApi(
       for (NodeCounters.TopicCounters topic : seen.getValue().now().topics()) {
         if (user.maySee(topic.topicName())) {
           user.memory().take(COUNTER_BYTES * topic.channels().size());
-          for (NodeCounters.ChannelCounters channel : topic.channels()) {
+          for (ChannelPart channel : topic.channels()) {
             long messages = channel.counts().value(Count.MESSAGES);
             var counter =
-                new Counter(
-                    seen.getKey().name(), topic.topicName(), channel.channelName(), messages);
+                new Counter(seen.getKey().name(), topic.topicName(), channel.channel(), messages);
             counters.put(counter.key(), counter);
           }
         }

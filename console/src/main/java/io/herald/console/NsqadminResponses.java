@@ -16,6 +16,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.stats.Counts;
+import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.response.HeraldJson;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -249,7 +250,7 @@ final class NsqadminResponses {
       @JsonIgnore Counts all, @JsonIgnore long onDisk, @JsonIgnore long consumers) {
     private static ChannelCounts read(JsonNode channel) {
       return new ChannelCounts(
-          NodeCounters.counts(channel),
+          ChannelPart.countsOf(channel),
           channel.path("backend_depth").asLong(),
           channel.path("client_count").asLong());
     }

@@ -23,7 +23,11 @@ final class Paths {
   }
 
   static String channel(ClusterCounters.ChannelRow row) {
-    return topic(row.topic()) + "/" + encode(row.channel());
+    return channel(row.topic(), row.channel());
+  }
+
+  static String channel(String topic, String channel) {
+    return topic(topic) + "/" + encode(channel);
   }
 
   static String node(String name) {

@@ -22,6 +22,7 @@ import io.herald.console.MessageViews.Publishers;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
+import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
@@ -501,6 +502,7 @@ final class Views {
    */
   private record ChannelPage(
       ChannelRow channel,
+      Optional<Diagnosis> diagnosis,
       List<String> counters,
       List<String> nsqds,
       Map<String, ChannelRow> parts,
@@ -537,6 +539,7 @@ final class Views {
                           () ->
                               hidden(snapshot, topic, topic + "/" + channel)
                                   .orElseGet(() -> new HttpError(404, "CHANNEL_NOT_FOUND"))),
+                  health.diagnoses(snapshot, topic, channel).stream().findFirst(),
                   Count.CHANNEL_COUNTERS.stream().map(Count::label).toList(),
                   nsqds(topic),
                   parts(snapshot, topic, channel),
@@ -545,6 +548,32 @@ final class Views {
                   clients.stream().skip(offset).limit(limit).toList(),
                   latencies(now(stats), found),
                   of(topic, snapshot.problems()));
+            });
+  }
+
+  /** {@code GET /diagnosis} for all nodes. An unknown name is an error, not a healthy channel. */
+  CompletionStage<Diagnosis.Listing> diagnoses(ConsoleUser user) {
+    String topic = user.query().find("topic").orElse("");
+    String channel = user.query().find("channel").orElse("");
+    if (topic.isEmpty() && !channel.isEmpty()) {
+      throw HttpError.invalid("channel: must be given with a topic");
+    }
+    return snapshot(user)
+        .thenApply(
+            snapshot -> {
+              boolean hasAll =
+                  snapshot.hasAllNodes()
+                      && nodes.hidden().isEmpty()
+                      && cluster.get().unavailableGroups().isEmpty();
+              if (hasAll && !topic.isEmpty()) {
+                TopicRow found = row(snapshot, topic);
+                if (!channel.isEmpty() && row(found, channel).isEmpty()) {
+                  throw new HttpError(404, "CHANNEL_NOT_FOUND");
+                }
+              }
+              List<Diagnosis> diagnoses = health.diagnoses(snapshot, topic, channel);
+              return new Diagnosis.Listing(
+                  diagnoses, hasAll && diagnoses.stream().allMatch(Diagnosis::isComplete));
             });
   }
 
@@ -634,11 +663,30 @@ final class Views {
       int total,
       List<TopicRow> topics,
       MetricsSeries history,
-      List<Problem> problems) {}
+      List<Problem> problems) {
+    /** The page of a member that cannot be queried, because it has stopped or crashed. */
+    static NodePage ofAbsent(Optional<MemberResponse> member) {
+      JsonNode none = MissingNode.getInstance();
+      return new NodePage(
+          Optional.empty(),
+          member,
+          none,
+          none,
+          0,
+          List.of(),
+          MetricsSeries.sum(List.of()),
+          List.of());
+    }
+  }
 
   private CompletionStage<NodePage> node(ConsoleUser user, QueryParameters query) {
     String name = query.require("node", "MISSING_ARG_NODE");
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
+    if (member(name).isPresent()
+        && nodes.all().stream().map(Node::name).noneMatch(name::equals)
+        && nodes.hidden().isEmpty()) {
+      return completedFuture(NodePage.ofAbsent(member(name)));
+    }
     Node node = nodes.named(name);
     List<Node> asked = user.caller().isLimited() ? List.of() : List.of(node);
     CompletionStage<Gathered<JsonNode>> memory =

@@ -39,10 +39,9 @@ class AlertAgesTest {
   }
 
   @Test
-  void aBacklogsAgeComesFromItsOldestMessage() {
-    long published = NOON.minusSeconds(180).toEpochMilli();
-    Alert waiting = new Alert(true, "t/c has 7 messages and no consumer.", "t/c", published);
-    assertThat(look(0, waiting))
-        .containsExactly(waiting.text() + " The oldest has waited 3 minutes.");
+  void aChannelsWarningStatesItsOwnAge() {
+    Alert waiting = new Alert(true, "t/c has 7 messages and no consumer.", "t/c", true);
+    look(0, waiting);
+    assertThat(look(90, waiting)).containsExactly(waiting.text());
   }
 }

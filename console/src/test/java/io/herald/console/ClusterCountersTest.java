@@ -8,13 +8,15 @@ import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.HealthAlerts.Alert;
-import io.herald.console.NodeCounters.ChannelCounters;
 import io.herald.console.NodeCounters.Connections;
 import io.herald.console.NodeCounters.Disk;
 import io.herald.console.NodeCounters.TopicCounters;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
+import io.herald.http.diagnosis.ChannelPart;
+import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MemberResponse;
@@ -34,7 +36,7 @@ class ClusterCountersTest {
     return topic(name, published, channel("ch", depth, published, 0, consumers));
   }
 
-  private static TopicCounters topic(String name, long published, ChannelCounters channel) {
+  private static TopicCounters topic(String name, long published, ChannelPart channel) {
     Counts counts = new Counts();
     counts.set(Count.MESSAGES, published);
     counts.set(Count.STORED_BYTES, 100);
@@ -42,9 +44,10 @@ class ClusterCountersTest {
   }
 
   /** A channel of a node that does not count FINs. */
-  private static ChannelCounters channel(
+  private static ChannelPart channel(
       String name, long depth, long received, long expires, int consumers) {
-    return ChannelCounters.read(
+    return ChannelPart.read(
+        HeraldJson.MAPPER.createObjectNode(),
         HeraldJson.MAPPER
             .createObjectNode()
             .put("channel_name", name)
@@ -173,7 +176,7 @@ class ClusterCountersTest {
             List.of());
 
     List<Alert> concerns =
-        HealthAlerts.of(
+        alerts(
             snapshot(
                 Map.of(ONE, new Observation(now, now, 0)),
                 new Problem("two:4151", "no response within 3 s")),
@@ -181,13 +184,17 @@ class ClusterCountersTest {
             List.of("odd"),
             Instant.now());
 
+    String rest =
+        " Parts of the channel may be missing from these numbers. Start a consumer, or delete"
+            + " the channel if it is unused.";
     assertThat(concerns)
         .extracting(Alert::text)
         .containsExactly(
             "The consistency check failed for odd: run herald verify odd.",
             "Node n2 is lost: it has crashed or is cut off from the cluster.",
-            "orders/ch has 8,000 messages and no consumer.",
-            "late/ch has 1 message and no consumer.");
+            "orders/ch has 8,000 messages and no consumer." + rest,
+            "late/ch has 1 message and no consumer." + rest);
+    assertThat(concerns.get(1).path()).isEqualTo("nodes/two%3A4151");
     assertThat(concerns.get(2).path()).isEqualTo("topics/orders/ch");
   }
 
@@ -216,7 +223,7 @@ class ClusterCountersTest {
                         List.of(replica)))
             .toList();
     assertThat(
-            HealthAlerts.of(
+            alerts(
                 snapshot(Map.of()),
                 new ClusterResponse("", "", "", members),
                 List.of(),
@@ -237,7 +244,7 @@ class ClusterCountersTest {
 
   @Test
   void deadLettersLinkToTheirSourceChannel() {
-    ChannelCounters letters = channel("redrive", 5, 5, 0, 0);
+    ChannelPart letters = channel("redrive", 5, 5, 0, 0);
     TopicCounters dead = topic("orders.ch.dead", 5, letters);
     assertThat(concerns(node(topic("orders", 1, 0, 1), dead)).path())
         .isEqualTo("topics/orders/ch?tab=dead");
@@ -245,10 +252,10 @@ class ClusterCountersTest {
 
   @Test
   void blockedKeysAndTheReadAheadLimitLinkToTheKeys() {
-    ChannelCounters channel = channel("ch", 9, 9, 0, 1);
+    ChannelPart channel = channel("ch", 9, 9, 0, 1);
     NodeCounters node = node(topic("orders", 9, channel));
     channel.counts().set(Count.BLOCKED_KEYS, 2);
-    assertThat(concerns(node).text()).startsWith("orders/ch has 2 blocked keys.");
+    assertThat(concerns(node).text()).startsWith("orders/ch has 2 blocked keys");
     assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=keys");
 
     channel.counts().set(Count.BLOCKED_KEYS, 0);
@@ -259,14 +266,14 @@ class ClusterCountersTest {
 
   @Test
   void reportsDiscardedMessagesForADay() {
-    ChannelCounters channel = channel("ch", 0, 5, 0, 1);
+    ChannelPart channel = channel("ch", 0, 5, 0, 1);
     channel.counts().set(Count.GAVE_UP, 2);
     channel.counts().set(Count.GAVE_UP_AT, Instant.now().getEpochSecond() * 1_000_000_000);
     NodeCounters node = node(topic("orders", 5, channel));
     assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=gave_up");
     assertThat(concerns(node).text()).contains("discarded 2 messages", "MaxAttempts", "max_tries");
     assertThat(
-            HealthAlerts.of(
+            alerts(
                 snapshot(Map.of(ONE, new Observation(node, node, 0))),
                 new ClusterResponse("", "", "", List.of()),
                 List.of(),
@@ -277,14 +284,15 @@ class ClusterCountersTest {
   @Test
   void reportsAChannelBeforeItExpires() {
     long expires = Instant.parse("2026-12-29T08:00:30Z").getEpochSecond() * 1_000_000_000;
-    ChannelCounters unused = channel("old", 0, 5, expires, 0);
+    ChannelPart unused = channel("old", 0, 5, expires, 0);
     TopicCounters topic = topic("orders", 5, unused);
     assertThat(concerns(node(topic)))
         .isEqualTo(
             new Alert(
                 false,
                 "orders/old has no consumer and will be deleted at 2026-12-29T08:00:00Z because of its expire-unused setting.",
-                "topics/orders/old?tab=settings"));
+                "topics/orders/old?tab=settings",
+                true));
   }
 
   @Test
@@ -330,8 +338,14 @@ class ClusterCountersTest {
         .isEqualTo("The numbers are incomplete. Node one:4151 reports: topics are loading.");
   }
 
+  private static List<Alert> alerts(
+      ClusterCounters snapshot, ClusterResponse cluster, List<String> unbalanced, Instant now) {
+    List<ChannelState> states = snapshot.states(any -> true, Map.of(), false);
+    return HealthAlerts.of(snapshot, cluster, unbalanced, ChannelWarning.of(states, now));
+  }
+
   private static Alert concerns(NodeCounters node) {
-    return HealthAlerts.of(
+    return alerts(
             snapshot(Map.of(ONE, new Observation(node, node, 0))),
             new ClusterResponse("", "", "", List.of()),
             List.of(),

@@ -31,6 +31,8 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
 import io.herald.config.StoreSettings;
+import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -146,6 +148,7 @@ public final class NsqdRoutes implements HttpSite {
             .describedBy(ApiDescription.NSQD)
             .addNow("GET", "/info", READ_ANY, exchange -> info())
             .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
+            .addOwn("GET", "/diagnosis", READ_OWN_TOPICS, this::diagnose)
             .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
             .addOwn("GET", "/metrics", READ_TOPIC, metrics::metrics)
             .addReading("POST", "/pub", PUBLISH, publish::pub)
@@ -308,6 +311,20 @@ public final class NsqdRoutes implements HttpSite {
                   ? Responses.json(StatsView.StatsJson.write(view, health, incomplete))
                   : Responses.text(
                       StatsView.StatsText.write(view, health, incomplete, NodeClock.instant()));
+            },
+            exchange.account());
+  }
+
+  /** Diagnoses this node's parts of the channels. The console's {@code AllNodes} covers all. */
+  private CompletionStage<Diagnosis.Listing> diagnose(Exchange exchange) {
+    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
+    StatsView view = StatsView.of(broker.stats(), exchange.query(), caller);
+    return broker
+        .counted(view.named())
+        .thenApplyAsync(
+            done -> {
+              List<ChannelState> channels = view.states(node.get().hostname());
+              return new Diagnosis.Listing(Diagnosis.of(channels, NodeClock.instant()), false);
             },
             exchange.account());
   }

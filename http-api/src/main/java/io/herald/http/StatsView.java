@@ -9,6 +9,7 @@ import com.fasterxml.jackson.core.JsonGenerator;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.stats.ArchiveStats;
+import io.herald.broker.stats.Backlog;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientAuth;
@@ -25,6 +26,8 @@ import io.herald.broker.stats.Transport;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.HeraldVersion;
+import io.herald.http.diagnosis.ChannelPart;
+import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBuffer;
 import io.herald.http.route.QueryParameters;
@@ -37,6 +40,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
@@ -105,6 +109,18 @@ record StatsView(
     return channel.isEmpty()
         ? of.channels().values()
         : Optional.ofNullable(of.channels().get(new ChannelName(channel))).stream().toList();
+  }
+
+  /** The selected channels, as this node alone sees them. */
+  List<ChannelState> states(String node) {
+    List<ChannelState> states = new ArrayList<>();
+    for (TopicStats each : topics().orElse(List.of())) {
+      for (ChannelStats one : channels(each)) {
+        Map<String, ChannelPart> parts = Map.of(node, ChannelPart.of(each, one));
+        states.add(new ChannelState(each.name().value(), parts, ChannelState.Coverage.ONE_NODE));
+      }
+    }
+    return states;
   }
 
   /**
@@ -235,6 +251,9 @@ record StatsView(
       writeLatency("e2e_processing_latency", topic.latency());
       json.writeNumberField("partitions", topic.partitionCount()); // not in nsqd
       write(topic, STORED_BYTES, DISK_BYTES, ARCHIVED_BYTES);
+      if (topic.totalPartitions() > 0) {
+        json.writeNumberField("total_partitions", topic.totalPartitions());
+      }
       if (topic.value(INHERITED) > 0) {
         write(topic, INHERITED);
       }
@@ -286,6 +305,10 @@ record StatsView(
         json.writeStringField("order_by", channel.orderBy().toString());
         write(channel, OF_ORDERING.toArray(Count[]::new));
         write(channel, UNKEYED);
+      }
+      Optional<Backlog> backlog = channel.backlog();
+      if (backlog.isPresent()) {
+        json.writeObjectField("backlog", backlog.get());
       }
     }
 

@@ -64,7 +64,8 @@ class StatsTest {
                 + ",\"dropped_count\":0,\"dead_lettered_count\":0,\"expired_count\":0,"
                 + "\"gave_up_count\":0,"
                 + "\"finish_count\":6,\"oldest_timestamp\":1795298019000000000,"
-                + "\"backlog_bytes\":160}],"
+                + "\"backlog_bytes\":160,\"backlog\":{\"ready_count\":5,\"polled\":false,"
+                + "\"obstacles\":[],\"trend\":null}}],"
                 + "\"depth\":0,\"backend_depth\":0,\"message_count\":1,\"message_bytes\":3,"
                 + "\"paused\":false,"
                 + NO_LATENCY

@@ -2,8 +2,11 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.inspect.ListKeys;
 import io.herald.broker.stats.Count;
+import io.herald.http.diagnosis.ChannelWarning;
+import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
 import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.Moved;
@@ -16,6 +19,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -229,14 +233,17 @@ public final class ChannelCommand extends CommandGroup {
     return lines;
   }
 
-  @Command(name = "describe", description = "Show a channel's counters and clients.")
+  @Command(
+      name = "describe",
+      description = "Show a channel's counters and clients, and why it has a backlog.")
   void describe(@Mixin NodeOptions node, @Mixin Subject.OfChannel channel) throws NodeException {
-    NodeStats stats = NodeStats.of(node, channel.subject());
-    JsonNode sum = stats.sum();
+    Subject subject = channel.subject();
+    NodeStats stats = NodeStats.of(node, subject);
+    ObjectNode sum = stats.sum();
     List<String> lines = new ArrayList<>(lines(sum, stats.parts()));
     if (sum.has("order_by")) {
       lines.add("");
-      lines.addAll(KeyText.summary(KeyText.totals(channel.subject(), sum)));
+      lines.addAll(TextTable.wrapped(KeyText.order(KeyText.totals(subject, sum))));
       long unkeyed = sum.path(Count.UNKEYED.field()).asLong();
       if (unkeyed > 0) {
         lines.add(TextTable.count(unkeyed, "message") + " had no key and no order");
@@ -245,7 +252,14 @@ public final class ChannelCommand extends CommandGroup {
     long gaveUp = sum.path(Count.GAVE_UP.field()).asLong();
     if (gaveUp > 0) {
       lines.add("");
-      lines.addAll(TextTable.wrapped(ChannelMessages.gaveUpWarning(channel.subject(), gaveUp)));
+      lines.addAll(
+          TextTable.wrapped(ChannelWarning.discarded(subject.topic(), subject.channel(), gaveUp)));
+    }
+    Optional<Diagnosis> diagnosis = stats.diagnosis(node);
+    if (diagnosis.isPresent()) {
+      sum.putPOJO("diagnosis", diagnosis.get());
+      lines.add("");
+      lines.addAll(TextTable.wrapped(diagnosis.get().text()));
     }
     node.print(out, sum, lines);
     stats.requireAll();

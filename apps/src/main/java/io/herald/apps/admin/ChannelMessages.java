@@ -74,14 +74,6 @@ final class ChannelMessages {
     responses.requireAll();
   }
 
-  /** Says that clients have probably discarded messages, how to prevent it and how to list them. */
-  static String gaveUpWarning(Subject channel, long count) {
-    return ("Consumers of %1$s/%2$s have probably discarded %3$s after five attempts. Set"
-            + " MaxAttempts (go-nsq) or max_tries (pynsq) to 0. List the latest ones with:"
-            + " herald channel peek %1$s %2$s --state=gave_up")
-        .formatted(channel.topic(), channel.channel(), TextTable.count(count, "message"));
-  }
-
   /** A message; {@code state} is empty unless ordering prevents its delivery. */
   private record Row(
       String id,

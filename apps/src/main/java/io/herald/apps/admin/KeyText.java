@@ -29,23 +29,26 @@ final class KeyText {
         List.of());
   }
 
+  /** What the channel is ordered by, with the totals. */
+  static String order(ChannelKeys keys) {
+    return isByPartition(keys.orderBy())
+        ? "ordered by partition: each delivers one message at a time, to one consumer"
+        : "ordered by %s: %s, %s queued behind them, not counting unread messages"
+            .formatted(
+                Printable.of(keys.orderBy()),
+                TextTable.count(keys.activeKeys(), "active key"),
+                TextTable.count(keys.waitingForKey(), "message"));
+  }
+
   /** The totals, and what to do about blocked keys or the limit. */
-  static List<String> summary(ChannelKeys keys) {
-    List<String> sentences = new ArrayList<>();
-    sentences.add(
-        isByPartition(keys.orderBy())
-            ? "ordered by partition: each delivers one message at a time, to one consumer"
-            : "ordered by %s: %s, %s queued behind them, not counting unread messages"
-                .formatted(
-                    Printable.of(keys.orderBy()),
-                    TextTable.count(keys.activeKeys(), "active key"),
-                    TextTable.count(keys.waitingForKey(), "message")));
+  private static List<String> summary(ChannelKeys keys) {
+    List<String> sentences = new ArrayList<>(List.of(order(keys)));
     Subject channel = new Subject(keys.topic().value(), keys.channel().value());
     sentences.addAll(warnings(channel, keys.orderBy(), keys.blockedKeys(), keys.isLimitReached()));
     return sentences.stream().flatMap(each -> TextTable.wrapped(each).stream()).toList();
   }
 
-  static List<String> warnings(
+  private static List<String> warnings(
       Subject channel, String orderBy, long blockedKeys, boolean isLimitReached) {
     List<String> warnings = new ArrayList<>();
     if (isLimitReached) {

@@ -2,20 +2,26 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.http.diagnosis.ChannelPart;
+import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.diagnosis.ChannelState.Coverage;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 
 /** The responses to a request, by node. */
 final class NodeResponses {
   private final NodeClient client;
   private final Map<String, JsonNode> byNode = new LinkedHashMap<>();
   private final Map<String, List<String>> nodesByProblem = new LinkedHashMap<>();
+  private final boolean hasHiddenNodes;
 
   /** Splits a cluster-wide response by node. Also accepts a single-node response, as from nsqd. */
   NodeResponses(NodeClient client, JsonNode answer) {
     this.client = client;
+    this.hasHiddenNodes = answer.path("problems").findValuesAsText("code").contains("NODE_HIDDEN");
     answer
         .path("answers")
         .properties()
@@ -48,6 +54,34 @@ final class NodeResponses {
 
   Map<String, JsonNode> byNode() {
     return byNode;
+  }
+
+  /**
+   * The channels in these responses to {@code /stats}, by topic and name.
+   *
+   * @param isOneNode whether the request was for one node only
+   * @param names the names of the nodes by address, as far as they are known
+   */
+  List<ChannelState> channels(boolean isOneNode, Map<String, String> names) {
+    Coverage coverage = Coverage.of(isOneNode || hasHiddenNodes, isComplete());
+    Map<String, ChannelState> byName = new TreeMap<>();
+    byNode.forEach(
+        (node, stats) -> {
+          for (JsonNode topic : stats.path("topics")) {
+            String name = topic.path("topic_name").asText();
+            String address = topic.path("node").asText(node);
+            for (JsonNode channel : topic.path("channels")) {
+              ChannelPart part = ChannelPart.read(topic, channel);
+              byName
+                  .computeIfAbsent(
+                      name + " " + part.channel(),
+                      any -> new ChannelState(name, new TreeMap<>(), coverage))
+                  .parts()
+                  .put(names.getOrDefault(address, address), part);
+            }
+          }
+        });
+    return List.copyOf(byName.values());
   }
 
   /** The responses, deserialized into records; at least one. */

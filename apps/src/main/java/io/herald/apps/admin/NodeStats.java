@@ -4,8 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.stats.Count;
+import io.herald.http.diagnosis.Diagnosis;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** A channel's counters and clients, from the {@code /stats} of the nodes. */
@@ -31,6 +34,11 @@ final class NodeStats {
     return stats;
   }
 
+  Optional<Diagnosis> diagnosis(NodeOptions node) {
+    return Diagnosis.of(responses.channels(node.isThisNode(), Map.of()), Instant.now()).stream()
+        .findFirst();
+  }
+
   Map<String, JsonNode> parts() {
     return parts;
   }
@@ -38,8 +46,9 @@ final class NodeStats {
   /**
    * The channel aggregated over all nodes: counters are summed and client lists are concatenated.
    */
-  JsonNode sum() {
+  ObjectNode sum() {
     ObjectNode sum = parts.values().iterator().next().deepCopy();
+    sum.remove("backlog"); // describes one node
     parts.values().stream().skip(1).forEach(part -> add(sum, part));
     return sum;
   }

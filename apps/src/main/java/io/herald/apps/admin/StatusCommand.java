@@ -8,6 +8,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.apps.admin.Traffic.Channel;
 import io.herald.apps.admin.Traffic.Topic;
+import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.diagnosis.ChannelWarning;
+import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.DiskUsage;
 import io.herald.http.response.MemberResponse;
@@ -34,12 +37,6 @@ import picocli.CommandLine.Mixin;
       "The exit status is 4 if it shows a problem, or 3 if its numbers are also incomplete."
     })
 public final class StatusCommand implements Callable<Integer> {
-  /** The most topics and channels to warn about. */
-  private static final int WARNINGS_MAX = 10;
-
-  /** How long a channel is reported after its last discarded message, as in the console. */
-  private static final Duration GAVE_UP_SHOWN = Duration.ofDays(1);
-
   private static final JsonNode NO_STATS = MissingNode.getInstance();
 
   private final PrintStream out;
@@ -94,7 +91,8 @@ public final class StatusCommand implements Callable<Integer> {
       List<NodeRow> nodes,
       List<Integer> unavailableGroups,
       List<String> incomplete,
-      List<String> warnings) {}
+      List<String> warnings,
+      List<Diagnosis> diagnoses) {}
 
   @Override
   public Integer call() throws NodeException {
@@ -124,14 +122,10 @@ public final class StatusCommand implements Callable<Integer> {
   private Status status(Traffic traffic, Optional<ClusterResponse> cluster) {
     ClusterResponse known = cluster.orElseGet(() -> new ClusterResponse("", "", "", List.of()));
     List<NodeRow> nodes = nodes(traffic.responses().byNode(), known);
-    List<String> warnings = new ArrayList<>(known.alerts());
-    warnings.addAll(healthWarnings(nodes, known));
-    for (NodeRow each : nodes) {
-      JsonNode stats = traffic.responses().byNode().getOrDefault(each.address(), NO_STATS);
-      archiveWarning(each.name(), stats).ifPresent(warnings::add);
-      diskWarning(each.name(), stats).ifPresent(warnings::add);
-    }
-    warnings.addAll(warnings(traffic));
+    List<String> warnings = nodeWarnings(nodes, known, traffic.responses());
+    List<ChannelState> states = traffic.responses().channels(node.isThisNode(), names(nodes));
+    Instant now = Instant.now();
+    ChannelWarning.of(states, now).forEach(warning -> warnings.add(warning.text()));
     List<Channel> channels = traffic.channels();
     long deadLetters = total(channels, each -> holdsDeadLetters(each) ? each.depth() : 0);
     return new Status(
@@ -157,7 +151,8 @@ public final class StatusCommand implements Callable<Integer> {
         nodes,
         known.unavailableGroups(),
         traffic.responses().problems(names(nodes)),
-        warnings);
+        warnings,
+        Diagnosis.of(states, now));
   }
 
   /** The members of the cluster, and then the other nodes that have responded, such as nsqds. */
@@ -217,50 +212,14 @@ public final class StatusCommand implements Callable<Integer> {
     return channel.channel().equals(REDRIVE.value());
   }
 
-  private static List<String> warnings(Traffic traffic) {
-    List<String> warnings = new ArrayList<>();
-    Instant recently = Instant.now().minus(GAVE_UP_SHOWN);
-    for (Channel channel : traffic.channels()) { // first, so that the limit never hides a loss
-      if (channel.gaveUp() > 0 && traffic.lastGaveUpAt(channel).isAfter(recently)) {
-        Subject subject = new Subject(channel.topic(), channel.channel());
-        warnings.add(ChannelMessages.gaveUpWarning(subject, channel.gaveUp()));
-      }
-      long dropped = traffic.dropped(channel);
-      if (dropped > 0) {
-        warnings.add(
-            "Channel %s/%s has lost %s since it was created, because its topic was full (drop-oldest)."
-                .formatted(
-                    channel.topic(), channel.channel(), TextTable.count(dropped, "message")));
-      }
-    }
-    for (Channel channel : traffic.channels()) {
-      Subject subject = new Subject(channel.topic(), channel.channel());
-      warnings.addAll(
-          KeyText.warnings(
-              subject, channel.orderBy(), channel.blockedKeys(), channel.isLimitReached()));
-    }
-    for (Topic topic : traffic.topics()) {
-      if (topic.isPaused()) {
-        warnings.add("Topic " + topic.topic() + " is paused.");
-      }
-    }
-    for (Channel channel : traffic.channels()) {
-      String name = "Channel " + channel.topic() + "/" + channel.channel();
-      if (channel.isPaused()) {
-        warnings.add(name + " is paused.");
-      } else if (channel.depth() > 0 && holdsDeadLetters(channel)) {
-        String letters = TextTable.count(channel.depth(), "dead letter");
-        warnings.add("Topic " + channel.topic() + " holds " + letters + ".");
-      } else if (channel.depth() > 0 && channel.consumers() == 0) {
-        String messages = TextTable.count(channel.depth(), "message");
-        warnings.add(name + " has " + messages + " and no consumers.");
-      }
-    }
-    int hidden = warnings.size() - WARNINGS_MAX;
-    if (hidden > 0) {
-      warnings.subList(WARNINGS_MAX, warnings.size()).clear();
-      warnings.add(
-          "Omitted " + TextTable.count(hidden, "more warning") + "; see herald channel list.");
+  private static List<String> nodeWarnings(
+      List<NodeRow> nodes, ClusterResponse cluster, NodeResponses responses) {
+    List<String> warnings = new ArrayList<>(cluster.alerts());
+    warnings.addAll(healthWarnings(nodes, cluster));
+    for (NodeRow each : nodes) {
+      JsonNode stats = responses.byNode().getOrDefault(each.address(), NO_STATS);
+      archiveWarning(each.name(), stats).ifPresent(warnings::add);
+      diskWarning(each.name(), stats).ifPresent(warnings::add);
     }
     return warnings;
   }
@@ -330,9 +289,9 @@ public final class StatusCommand implements Callable<Integer> {
         TextTable.of(status.nodes().stream().map(Shown::of).toList())
             .only("NAME", "STATUS", "UPTIME", "CONNECTIONS", "DISK FREE=BYTES", "HEALTH")
             .lines());
-    if (!status.warnings().isEmpty()) {
+    for (String warning : status.warnings()) {
       lines.add("");
-      status.warnings().forEach(warning -> lines.addAll(TextTable.wrapped(warning)));
+      lines.addAll(TextTable.wrapped(warning));
     }
     return lines;
   }

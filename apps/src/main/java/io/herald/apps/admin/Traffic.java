@@ -3,7 +3,6 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.http.response.DiskUsage;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -244,21 +243,6 @@ final class Traffic {
   /** The channels, sorted by topic and name. */
   List<Channel> channels() {
     return channels;
-  }
-
-  /** How many unfinished messages the channel has ever lost because its topic was full. */
-  long dropped(Channel channel) {
-    return channelParts.get(channel.topic()).get(channel.channel()).sum("dropped_count");
-  }
-
-  /** When a client last discarded one of the channel's messages; the epoch if none has. */
-  Instant lastGaveUpAt(Channel channel) {
-    long latest =
-        channelParts.get(channel.topic()).get(channel.channel()).byNode().values().stream()
-            .mapToLong(part -> part.path("gave_up_timestamp").asLong())
-            .max()
-            .orElse(0);
-    return Instant.ofEpochSecond(0, latest);
   }
 
   /** Fails if no node has reported the topic or channel. */

@@ -20,6 +20,7 @@ import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.Discards;
 import io.herald.broker.stats.LatencyWindow;
 import io.herald.broker.stats.MessageTimes;
+import io.herald.broker.stats.Obstacle;
 import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.runtime.NodeClock;
@@ -791,6 +792,17 @@ final class Delivery {
     times.forgetBelow(ledger.ackFloor());
     oldest.update(depth + ledger.inFlightCount() == 0);
     memory.recount(batches.hasUnread());
+    stats.set(OBSTACLES, depth == 0 ? 0 : obstacles());
+  }
+
+  private long obstacles() {
+    return Obstacle.SUSPENDED.bitIf(isHeld || ledger.isPaused())
+        | Obstacle.UNREADABLE.bitIf(batches.isStalled() || !unreadable.isEmpty())
+        | Obstacle.RATE_LIMIT.bitIf(isRateLimited())
+        | Obstacle.MEMORY.bitIf(rationedBytes > 0 || ledger.isLowOnMemory())
+        | Obstacle.NO_CAPACITY.bitIf(ledger.capacity() == 0)
+        | Obstacle.DEAD_LETTERS.bitIf(ledger.hasDeadLetters())
+        | Obstacle.FILTERS.bitIf(filters.isAny());
   }
 
   private void reportDiscards() {

@@ -52,6 +52,10 @@ final class UnreadableRanges {
     return endOf(offset);
   }
 
+  boolean isEmpty() {
+    return ranges.isEmpty();
+  }
+
   private long endOf(long offset) {
     Map.Entry<Long, Long> range = ranges.floorEntry(offset);
     return range == null ? offset : Math.max(offset, range.getValue());

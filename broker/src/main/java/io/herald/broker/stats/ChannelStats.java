@@ -10,6 +10,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,16 +23,21 @@ import java.util.stream.Stream;
 public final class ChannelStats extends PartitionedCounts {
   private static final List<Double> DELAY_QUANTILES = List.of(0.5, 0.95, 0.99);
 
+  /** How long after its last request an HTTP consumer is assumed to exist. */
+  private static final Duration POLLED_FOR = Duration.ofSeconds(30);
+
   private final ChannelName name;
   private final int memQueueSize;
   private final Map<Long, Client> clients = new ConcurrentHashMap<>();
   private volatile boolean paused;
   private volatile OrderBy orderBy = OrderBy.NONE;
   private volatile boolean isConfirmed;
+  private volatile OptionalLong polledNanos = OptionalLong.empty();
   private volatile Optional<LatencyWindow> latency = Optional.empty();
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
   final MetricsSampler.Last lastFinished = new MetricsSampler.Last();
+  final TrendRecorder trends = new TrendRecorder();
 
   /**
    * The time from when a message is published or due until its FIN; see {@link
@@ -104,6 +110,26 @@ public final class ChannelStats extends PartitionedCounts {
   /** Unfinished messages: waiting, in flight or deferred. */
   public long unfinished() {
     return value(Count.DEPTH) + value(Count.IN_FLIGHT) + value(Count.DEFERRED);
+  }
+
+  /** Notes that an HTTP consumer asks for messages. */
+  public void polled() {
+    polledNanos = OptionalLong.of(NodeClock.monotonicNanos());
+  }
+
+  /** The input of a diagnosis; empty if no message is unfinished or was finished recently. */
+  public Optional<Backlog> backlog() {
+    Optional<Backlog.Trend> trend = trends.trend();
+    if (unfinished() == 0 && trend.filter(known -> known.outRate() > 0).isEmpty()) {
+      return Optional.empty();
+    }
+    long now = NodeClock.monotonicNanos();
+    return Optional.of(
+        new Backlog(
+            clients.values().stream().mapToLong(each -> each.stats().value(Count.READY)).sum(),
+            polledNanos.stream().anyMatch(then -> now - then < POLLED_FOR.toNanos()),
+            Obstacle.of(value(Count.OBSTACLES)),
+            trend));
   }
 
   /** The part of {@link Count#DEPTH} that has low priority. */

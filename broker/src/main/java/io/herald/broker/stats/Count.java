@@ -74,6 +74,8 @@ public enum Count {
   BLOCKED_DEPTH("blocked_depth"),
   /** Partitions in which an ordered channel has stopped reading ahead to limit its memory use. */
   ORDER_LIMIT("order_limit_count"),
+  /** A bit for each {@link Obstacle} to delivering the waiting messages. */
+  OBSTACLES("obstacles"),
   /** Messages that an ordered channel has read and does not order, because they have no key. */
   UNKEYED("unkeyed_count"),
   /** Messages in the topic's log; 0 for an ephemeral topic. */
@@ -156,6 +158,8 @@ public enum Count {
   public long combine(long one, long other) {
     if (this == GAVE_UP_AT || this == RETRIED_AT) {
       return Math.max(one, other);
+    } else if (this == OBSTACLES) {
+      return one | other;
     } else if (this != OLDEST && this != EXPIRES) {
       return one + other;
     }

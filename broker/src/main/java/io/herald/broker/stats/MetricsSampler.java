@@ -12,7 +12,7 @@ import java.util.Optional;
 
 /**
  * Reads all counters once per {@link #INTERVAL} and reports the deltas to {@link MetricsHistory}.
- * It has no clock; callers pass the time. Thread-safe.
+ * It also updates the trend of each backlog. It has no clock; callers pass the time. Thread-safe.
  */
 public final class MetricsSampler {
   /** The time between two samples. */
@@ -54,10 +54,10 @@ public final class MetricsSampler {
     sampledNanos = nowNanos;
     long end = Math.round(now.toEpochMilli() / (double) INTERVAL.toMillis());
     int seconds = (int) Math.max(1, Math.round(passed / 1e9));
-    return Optional.of(changes().step(end * INTERVAL.toSeconds(), seconds));
+    return Optional.of(changes(nowNanos).step(end * INTERVAL.toSeconds(), seconds));
   }
 
-  private MetricsSample.Sum changes() {
+  private MetricsSample.Sum changes(long nowNanos) {
     MetricsSample.Sum sum = new MetricsSample.Sum();
     long allPublished = 0;
     long allFinished = 0;
@@ -67,6 +67,7 @@ public final class MetricsSampler {
       long finished = 0;
       long unfinished = topic.value(DEPTH);
       for (ChannelStats channel : topic.channels().values()) {
+        channel.trends.sample(channel, nowNanos);
         long received = channel.lastPublished.since(channel.value(MESSAGES));
         long done = channel.lastFinished.since(channel.value(FINISHED));
         long open = channel.unfinished();

@@ -20,6 +20,7 @@ public final class TopicStats extends PartitionedCounts {
   private Set<Loading> loading = new HashSet<>(); // null once the topic has loaded
   private volatile boolean paused;
   private volatile boolean ordered;
+  private volatile int totalPartitions;
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
 
@@ -122,6 +123,15 @@ public final class TopicStats extends PartitionedCounts {
 
   public void ordered(boolean isOrdered) {
     ordered = isOrdered;
+  }
+
+  /** The partitions on all nodes, including the overflow; 0 unless the store is shared. */
+  public int totalPartitions() {
+    return totalPartitions;
+  }
+
+  public void totalPartitions(int total) {
+    totalPartitions = total;
   }
 
   /** The end-to-end latencies across all channels. */

@@ -38,6 +38,7 @@ export function draw(page, data) {
         <button class="do danger" @click=${() => empty(page, channel, data)}>Empty</button>
         <button class="do danger" @click=${() => remove(page, channel)}>Delete</button></div>` : nothing}
     </div>
+    ${diagnosis(data.diagnosis)}
     <dl class="stats">
       ${entry('Received', rate(channel.received_per_second))}
       ${entry('Finished', rate(channel.finished_per_second))}
@@ -61,6 +62,11 @@ export function draw(page, data) {
         aria-current=${tab === each ? 'true' : nothing}>${label}</a>`)}</nav>
     ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab === 'dead' ? deadLetters(page) : tab === 'keys' ? keys(page, channel) : PEEKS.includes(tab) ? peek(page, data, tab) : consumers(page, data)}`;
 }
+
+/** Blocked keys and the read-ahead limit have their own notices, which name the key. */
+const diagnosis = found => !found || ['blocked_keys', 'read_ahead_limit'].includes(found.cause) ? nothing
+  : html`<section class="failure diagnosis ${found.urgent ? '' : 'mild'}" aria-label="Diagnosis">
+    <p>${found.summary}</p>${found.remedy ? html`<p>${found.remedy}</p>` : nothing}</section>`;
 
 const caption = label => label[0].toUpperCase() + label.slice(1).replaceAll('_', ' ');
 

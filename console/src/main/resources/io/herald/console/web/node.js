@@ -13,7 +13,8 @@ export function draw(page, data) {
   const name = page.names[0];
   if (!data) return html`<h1>${nodeName(name)}</h1>`;
   const {node, member, memory} = data;
-  if (!node) return html`<h1>${nodeName(name)}</h1>`;
+  if (!node) return html`<h1>${nodeName(name)}</h1>
+    <p class="failure alert">The node does not respond. Check its process and its log. If it is permanently lost, remove it on the <a href="nodes">Nodes</a> page.</p>`;
   return html`
     <div class="title"><h1>${nodeName(name)}</h1><span class="soft">${nodeName(name) === name ? '' : name} ${node.herald ? `Herald ${member?.version ?? ''}` : `nsqd ${node.version}`}</span>
       ${page.me.may_change && !page.me.limited && node.herald ? html`<div class="actions">

@@ -614,6 +614,17 @@ nsqd:
       local?: boolean=false With `topic` and a shared store, report only this node's partitions even if it has none.
     returns: {application/json: Stats, text/plain: string}
     errors: {502: NODE_UNAVAILABLE}
+  GET /diagnosis:
+    id: getDiagnosis
+    tag: Monitoring
+    role: read
+    summary: Explain the backlogs of channels
+    description: Lists one diagnosis for each channel that has a growing or old backlog, using the statistics of all nodes. Healthy channels are omitted.
+    query:
+      <<: *filters
+      local?: boolean=false Use only this node's statistics.
+    returns: Diagnoses
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 502: NODE_UNAVAILABLE}
   GET /stats/history:
     id: getStatsHistory
     tag: Monitoring
@@ -1308,6 +1319,7 @@ schemas:
       stored_bytes: int64 The uncompressed size of the retained messages.
       disk_bytes: int64 The space that they take on the leader's disk; 0 with Cassandra.
       archived_bytes: int64 The space that they take in the archive.
+      total_partitions?: integer With a shared store, the partitions on all nodes, including the overflow.
       inherited_count?: int64 The part of `message_count` that was published before the partitions moved here.
       ordered?: boolean Present if the topic is ordered.
   ChannelStats:
@@ -1345,6 +1357,39 @@ schemas:
       blocked_key_count?: int64 Keys that wait for `/channel/unblock`.
       order_limit_count?: int64 Partitions that have stopped reading ahead, because too many messages wait for their keys.
       unkeyed_count?: int64 Messages that the channel does not order, because they have no key.
+      backlog?: Backlog The input of `/diagnosis`; absent if the channel is idle.
+  Backlog:
+    fields:
+      ready_count: int64 The sum of the consumers' ready counts on this node.
+      polled: boolean Whether an HTTP consumer has asked for messages in the last 30 seconds.
+      obstacles: string[] What keeps the waiting messages from being delivered at this moment.
+      trend: BacklogTrend|null Null for up to 20 seconds after a partition has started or moved.
+  BacklogTrend:
+    fields:
+      in_rate: number Messages received per second. All rates are averages over 20 seconds.
+      out_rate: number Messages finished per second.
+      requeue_rate: number Messages requeued per second.
+      growth_rate: number The change in waiting and in-flight messages per second.
+      growing: boolean Whether the backlog has grown at each of the last three samples, which are 10 seconds apart.
+      was_empty: boolean Whether no message was waiting at one of those samples.
+      timing_out: boolean Whether more than one message has timed out per hundred finished ones.
+  Diagnoses:
+    fields:
+      diagnoses: Diagnosis[]
+      complete: boolean False if channels or parts of them may be missing, because not all nodes have reported.
+  Diagnosis:
+    extends: [OfChannel]
+    fields:
+      cause: enum(partition_unavailable,topic_paused,paused,dead_letters,blocked_keys,no_consumer,unreadable,read_ahead_limit,not_ready,timeouts,requeues,rate_limit,low_memory,dead_letter_topic,busy_keys,filtered,in_flight_limit,slow_consumers,unknown,old_message,catching_up) Why the channel has a backlog.
+      urgent: boolean Whether the backlog is unintended and not shrinking.
+      summary: string The cause and the trend, in sentences.
+      remedy: string What to do; empty if nothing is needed.
+      nodes: string[] The nodes on which the cause applies.
+      waiting: int64 Messages that wait for delivery.
+      in_rate?: number Messages received per second, if known.
+      out_rate?: number Messages finished per second, if known.
+      seconds_left?: int64 The estimated time until a shrinking backlog is gone.
+      complete: boolean False if a part of the channel may be on a node that has not reported it.
   ClientStats:
     fields:
       client_id: string

@@ -136,7 +136,7 @@ class ConsoleTest {
     assertThat(page).hasURL(java.util.regex.Pattern.compile(".*/topics/" + topic + "/ch"));
     assertThat(page.getByText("No consumer is connected.")).isVisible();
     BROKER.http().post("/pub?topic=" + topic, "one more");
-    assertThat(page.getByText("54,322")).isVisible(); // without a reload
+    assertThat(page.getByLabel("Diagnosis")).containsText("54,322 messages"); // without a reload
     link(page, "Waiting").click();
     assertThat(page.getByText("1 to 100 of 54,322 messages")).isVisible();
     link(page, "Next").click();

@@ -27,6 +27,7 @@ abstract class HttpStatsScenario extends ClientScenario {
           "finish_count",
           "oldest_timestamp",
           "backlog_bytes",
+          "backlog",
           "finish_delay");
 
   @Test
@@ -57,7 +58,13 @@ abstract class HttpStatsScenario extends ClientScenario {
       assertThat(keys(stats.at("/topics/0")))
           .filteredOn(
               key ->
-                  !Set.of("partitions", "stored_bytes", "disk_bytes", "archived_bytes", "node")
+                  !Set.of(
+                          "partitions",
+                          "total_partitions",
+                          "stored_bytes",
+                          "disk_bytes",
+                          "archived_bytes",
+                          "node")
                       .contains(key)) // Herald only
           .containsExactlyInAnyOrder(
               "topic_name",
