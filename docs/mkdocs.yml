@@ -64,6 +64,7 @@ nav:
   - Troubleshoot:
       - docs/guide/backlog.md
       - docs/guide/trace.md
+      - docs/guide/connections.md
       - docs/guide/timeline.md
       - docs/guide/verify.md
       - docs/guide/errors.md

@@ -23,7 +23,7 @@ final class CommandHelp {
       List.of(
           "Run: start status cluster config",
           "Messages: publish tail search trace dead-letters redrive message",
-          "Topics and channels: topic channel stat",
+          "Topics and channels: topic channel stat connection",
           "Data: pipe pubsub backup restore verify");
 
   private CommandHelp() {}

@@ -5,6 +5,7 @@ import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
 import io.herald.apps.admin.ClusterRecoverCommand;
 import io.herald.apps.admin.Confirmation;
+import io.herald.apps.admin.ConnectionCommand;
 import io.herald.apps.admin.DeadLettersCommand;
 import io.herald.apps.admin.MessageCommand;
 import io.herald.apps.admin.NodeException;
@@ -301,6 +302,8 @@ final class HeraldCommand implements Runnable {
         ChannelCommand.class,
         () -> remoteCommand(Subcommands.group(new ChannelCommand(out, confirmation), words)));
     commands.add("message", MessageCommand.class, () -> remoteCommand(new MessageCommand(out)));
+    commands.add(
+        "connection", ConnectionCommand.class, () -> remoteCommand(new ConnectionCommand(out)));
     commands.add("status", StatusCommand.class, () -> remoteCommand(new StatusCommand(out)));
     commands.add(
         "publish", PublishCommand.class, () -> remoteCommand(new PublishCommand(System.in, out)));

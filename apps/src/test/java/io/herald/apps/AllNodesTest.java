@@ -204,7 +204,8 @@ class AllNodesTest {
       lookup.writeInt(nsqd.length());
       lookup.writeBytes(nsqd + "REGISTER orders billing\n");
       Await.until("it is known", AllNodesTest::statusOfListAndDescribe, List.of(3, 3)::equals);
-      for (String command : List.of("topic describe orders", "search orders", "verify orders")) {
+      for (String command :
+          List.of("topic describe orders", "search orders", "verify orders", "connection list")) {
         assertThat(herald((command + " --server=" + http(0)).split(" "))).isEqualTo(3);
         assertThat(out.toString(UTF_8)).isNotEmpty();
         assertThat(err.toString(UTF_8))

@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -16,9 +17,11 @@ import io.herald.testkit.Frame;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.Socket;
+import java.net.SocketException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -132,6 +135,8 @@ class EveryPortAccessTest {
       GET /view/config?topic=web | read
       GET /view/nodes | read*
       GET /view/node?node=NODE | read*
+      GET /view/connections | read*
+      GET /view/connections?topic=web | read
       GET /view/audit | read
       GET /view/find?q=web | read*
       GET /config/log_level | read
@@ -456,6 +461,78 @@ class EveryPortAccessTest {
       Files.writeString(FILES.get(2), "# a comment\n" + String.join("\n", callers));
       Await.until("the files agree", () -> herald(status), text -> !text.contains("--auth"));
     }
+  }
+
+  @Test
+  void aTraceNamesThePublisherWhicheverNodeItUsed() throws Exception {
+    declare("traced", "\"c\":{}");
+    for (RunningNode node : NODES) {
+      try (NsqConnection publisher = publisher(node, "shop-1")) {
+        publisher.pub("traced", "tcp");
+      }
+      for (String query : List.of("", "&cluster=true&node=" + NODES.get(0).http())) {
+        String request = "POST /pub?topic=traced" + query + " http";
+        assertThat(send(node.http(), "publish", request).statusCode()).isEqualTo(200);
+      }
+    }
+    Endpoint http = NODES.get(1).http();
+    JsonNode found = json(send(http, "read", "GET /message/search?topic=traced")).get("messages");
+    assertThat(found).hasSize(3 * NODES.size());
+    for (JsonNode message : found) {
+      assertThat(heraldAs("read", "trace", "traced", message.get("id").asText()))
+          .containsPattern(
+              message.get("body").asText().equals("tcp")
+                  ? "by 127.0.0.1:\\d+, 3 B client id: shop-1 identity: kept body"
+                  : "by 127.0.0.1:\\d+, 4 B identity: publish body");
+    }
+  }
+
+  @Test
+  void connectionsAreListedAndClosedWithinTheCallersTopics() throws Exception {
+    List.of("mine", "other").forEach(topic -> declare(topic, "\"c\":{}"));
+    try (NsqConnection hidden = publisher(NODES.get(0), "team-hidden");
+        NsqConnection shared = publisher(NODES.get(1), "team-shared");
+        NsqConnection own = publisher(NODES.get(2), "team-own")) {
+      hidden.pub("mine", "x");
+      shared.pub("mine", "x");
+      shared.pub("other", "x");
+      own.sub("other", "c");
+      Map<String, String> ids = new HashMap<>();
+      new ObjectMapper()
+          .readTree(heraldAs("read", "connection", "list", "--contains=TEAM-", "--json"))
+          .get("connections")
+          .forEach(each -> ids.put(each.get("client_id").asText(), each.get("id").asText()));
+      assertThat(ids).containsOnlyKeys("team-hidden", "team-shared", "team-own");
+      assertThat(heraldAs(FOREIGN, "connection", "list", "--contains=team-"))
+          .contains("team-shared kept - - publishes to other; uses more topics")
+          .containsPattern("team-own kept [0-9. ]+ consumes other/c")
+          .doesNotContain("team-hidden", "mine");
+
+      assertThat(heraldAs(FOREIGN, "connection", "close", ids.get("team-hidden")))
+          .contains("no open connection");
+      assertThat(heraldAs(FOREIGN, "connection", "close", ids.get("team-shared")))
+          .contains("may not administer");
+      assertThat(heraldAs(FOREIGN, "connection", "close", ids.get("team-own")))
+          .startsWith("closed connection");
+      assertThatThrownBy(own::reply).isInstanceOfAny(EOFException.class, SocketException.class);
+      hidden.pub("mine", "still open");
+      shared.pub("mine", "still open");
+      assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+          .anyMatch(entry -> entry.who().equals(FOREIGN) && entry.toString().contains("team-own"));
+    }
+  }
+
+  private static NsqConnection publisher(RunningNode node, String clientId) throws IOException {
+    NsqConnection connection = open(node);
+    connection.identify("{\"client_id\":\"" + clientId + "\"}");
+    connection.auth(TOKENS.get("kept"));
+    return connection;
+  }
+
+  private static String heraldAs(String caller, String... arguments) {
+    Stream<String> node =
+        Stream.of("--server=" + NODES.get(0).http(), "--token=" + TOKENS.get(caller));
+    return herald(Stream.concat(Stream.of(arguments), node).toArray(String[]::new));
   }
 
   private static NsqConnection subscribed(RunningNode node, String caller) throws IOException {

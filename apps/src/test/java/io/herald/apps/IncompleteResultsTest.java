@@ -78,6 +78,9 @@ class IncompleteResultsTest {
       table(
           """
       topic publishers orders       | PUBLISHER|nothing has been published
+      connection list               | no connections|CLIENT
+      /connections?cluster=true     | connections
+      /view/connections             | connections
       /audit?cluster=true           | /topic/create
       /view/audit                   | created orders
       /view/publishers?topic=orders | connected

@@ -116,7 +116,7 @@ class InspectTest {
     awaitState(got.get(2).id(), "waiting"); // its consumer has gone
     stop();
     start();
-    assertThat(state(got.get(0).id())).isEqualTo("finished");
+    assertThat(state(got.get(0).id())).isEqualTo("ended");
     assertThat(state(got.get(1).id())).isEqualTo("deferred");
     assertThat(state(got.get(2).id())).isEqualTo("waiting");
     assertThat(ids("ready")).hasSize(4);
@@ -233,7 +233,9 @@ class InspectTest {
     for (String id : List.of("0000000000000001", "0001000000000000", "0007000000000001")) {
       JsonNode unknown = get(404, "/message/trace?topic=t&id=" + id);
       assertThat(unknown.path("code").asText()).isEqualTo("MESSAGE_NOT_FOUND");
-      assertThat(unknown.path("message").asText()).isEqualTo("no message " + id + " in topic t");
+      assertThat(unknown.path("message").asText()).startsWith("no message " + id + " in topic t");
+      assertThat(unknown.path("message").asText().endsWith("whether it was processed is unknown"))
+          .isEqualTo(!id.startsWith("0007"));
       JsonNode history = unknown.path("history");
       assertThat(history).hasSize(2);
       long messages = 0;

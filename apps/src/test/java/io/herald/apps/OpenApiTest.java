@@ -66,6 +66,7 @@ class OpenApiTest {
         String id = NodeUnderTest.next(consumer).id();
         cluster.call(200, "POST /channel/requeue?topic=t&channel=tcp&dead=broken&id=" + id, "");
         inspect();
+        closeConnections(node);
       }
       for (Port port : List.of(nsqd, lookup)) {
         port.checkRanges();
@@ -152,6 +153,19 @@ class OpenApiTest {
       both(request);
     }
     nsqd.call(200, "GET /diagnosis", "");
+  }
+
+  private void closeConnections(NodeUnderTest node) throws Exception {
+    both("GET /connections?topic=t");
+    for (Port port : List.of(nsqd, cluster)) {
+      try (NsqConnection client = node.connection()) {
+        client.identify("{\"client_id\":\"doomed\"}");
+        JsonNode found = nsqd.call(200, "GET /connections?contains=doomed", "");
+        String close = "POST /connection/close?id=" + found.at("/connections/0/id").asText();
+        port.call(200, close, "");
+        port.call(404, close, "");
+      }
+    }
   }
 
   private void callNode() throws Exception {

@@ -84,6 +84,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -327,6 +328,8 @@ public final class LocalBroker implements Broker {
   private void sample() {
     shared.heap().count(NodeClock.monotonicNanos());
     stats.traffic().sweep(stats.topics()::containsKey);
+    Instant now = NodeClock.instant();
+    stats.clientConnections().values().forEach(connection -> connection.sample(now));
     logShortages();
     NodeClock.save(settings.node().clockFile());
     if (recovered.toCompletableFuture().isDone()) {

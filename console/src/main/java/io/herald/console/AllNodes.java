@@ -38,11 +38,10 @@ public final class AllNodes {
   private static final String REPLICAS = "verify/replicas";
   private static final String PUBLISHERS = "topic/publishers";
   private static final String AUDIT = "audit";
+  private static final String CONNECTIONS = "connections";
 
   /** The lists to which every node contributes its own clients or requests. */
-  private static final Set<String> OF_EVERY_NODE = Set.of(PUBLISHERS, AUDIT);
-
-  private static final String NSQD = "it is an nsqd, which offers only statistics";
+  private static final Set<String> OF_EVERY_NODE = Set.of(PUBLISHERS, AUDIT, CONNECTIONS);
 
   private final Nodes nodes;
   private final Changes changes;
@@ -174,8 +173,13 @@ public final class AllNodes {
             node ->
                 node.isHerald() || path.equals(STATS)
                     ? nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT)
-                    : CompletableFuture.failedStage(new HttpError(501, "NSQD", NSQD)))
+                    : CompletableFuture.failedStage(onlyStatistics()))
         .thenApply(Changes::outcome);
+  }
+
+  /** The problem that is reported for a registered nsqd. */
+  static HttpError onlyStatistics() {
+    return new HttpError(501, "NSQD", "it is an nsqd, which offers only statistics");
   }
 
   /** A starting node delays its statistics. Meanwhile, another may join and take over topics. */
@@ -189,11 +193,11 @@ public final class AllNodes {
   }
 
   /**
-   * The nodes that must receive a request. Replicas and settings are per node; any node that hosts
-   * the topic can serve everything else.
+   * The nodes that must receive a request. Replicas, connections and settings are per node; any
+   * node that hosts the topic can serve everything else.
    */
   private List<Node> concerned(String path, QueryParameters query) {
-    if (path.equals(REPLICAS) || path.startsWith(Changes.CONFIG)) {
+    if (path.equals(REPLICAS) || path.equals(CONNECTIONS) || path.startsWith(Changes.CONFIG)) {
       return nodes.all();
     }
     if (path.equals(AUDIT)) {

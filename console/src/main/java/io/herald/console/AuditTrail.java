@@ -56,6 +56,7 @@ final class AuditTrail {
           Map.entry("cancel", new Verb("cancel", "canceled", "a deferred message in %s")),
           Map.entry("redrive", new Verb("redrive", "redrove", "dead letters to %s")),
           Map.entry("unblock", new Verb("unblock", "unblocked", "keys in %s")),
+          Map.entry("close", new Verb("close", "closed", "a connection")),
           Map.entry("enable", new Verb("trace", "traced", "%s")),
           Map.entry("disable", new Verb("stop", "stopped", "tracing %s")),
           Map.entry("log_level", new Verb("set", "set", "the log level")),

@@ -77,7 +77,21 @@ record Changes(
    */
   CompletionStage<Outcome> make(
       ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
-    return ask(user, method, path, query, body).whenComplete((outcome, failure) -> watch.expire());
+    CompletionStage<Outcome> change =
+        path.equals("connection/close") && method.equals("POST")
+            ? close(user, query)
+            : ask(user, method, path, query, body);
+    return change.whenComplete((outcome, failure) -> watch.expire());
+  }
+
+  /** Closes a connection on the specified node, or on whichever node has it. */
+  private CompletionStage<Outcome> close(ConsoleUser user, QueryParameters query) {
+    String target = "/connection/close?" + without(user.rawQuery(), "node");
+    return query
+        .find("node")
+        .map(node -> gather(List.of(nodes.named(node)), user, target))
+        .orElseGet(() -> gather(nodes.heralds(), user, target).thenApply(nodes::withAbsent))
+        .thenApply(Changes::outcome);
   }
 
   private CompletionStage<Outcome> ask(

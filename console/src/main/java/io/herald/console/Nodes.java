@@ -345,6 +345,10 @@ final class Nodes {
     return Stream.concat(problems.stream(), absent).toList();
   }
 
+  <A> Gathered<A> withAbsent(Gathered<A> gathered) {
+    return new Gathered<>(gathered.answers(), withAbsent(gathered.problems()));
+  }
+
   /** All nodes that can be queried, this one first. */
   List<Node> all() {
     Map<String, Node> byName = new LinkedHashMap<>();

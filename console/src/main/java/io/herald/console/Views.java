@@ -2,6 +2,7 @@ package io.herald.console;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.broker.auth.Caller;
@@ -24,6 +25,7 @@ import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.ConnectionList;
 import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -38,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
@@ -126,6 +129,7 @@ final class Views {
       case "config" -> this::config;
       case "nodes" -> this::nodes;
       case "node" -> this::node;
+      case "connections" -> this::connections;
       case "audit" -> this::audit;
       case "find" -> this::find;
       default -> throw new HttpError(404, "NOT_FOUND");
@@ -715,6 +719,38 @@ final class Views {
                               topics.stream().skip(offset).limit(ROWS_DEFAULT).toList(),
                               now(history),
                               snapshot.problems()));
+            });
+  }
+
+  private record Connections(@JsonUnwrapped ConnectionList list, List<Problem> problems) {}
+
+  /** The busiest connections of all nodes. */
+  private CompletionStage<Connections> connections(ConsoleUser user, QueryParameters query) {
+    String target =
+        "/connections?contains="
+            + Paths.encode(query.find("filter").orElse(""))
+            + query.find("topic").map(topic -> "&topic=" + Paths.encode(topic)).orElse("");
+    return nodes
+        .gather(
+            user,
+            nodes.all(),
+            node ->
+                node.isHerald()
+                    ? nodes.get(node, user, target)
+                    : CompletableFuture.<JsonNode>failedStage(AllNodes.onlyStatistics()))
+        .thenApply(nodes::withAbsent)
+        .thenApply(
+            gathered -> {
+              ConnectionList all = new ConnectionList(0, List.of());
+              for (Map.Entry<Node, JsonNode> each : gathered.orRefusal().answers().entrySet()) {
+                each.getValue().path("connections").forEach(each.getKey()::mark);
+                ConnectionList more =
+                    HeraldJson.MAPPER.convertValue(each.getValue(), ConnectionList.class);
+                all = all.plus(more, ConnectionList.LIMIT_DEFAULT);
+              }
+              List<Problem> problems = new ArrayList<>(gathered.problems());
+              problems.addAll(nodes.hidden());
+              return new Connections(all, problems);
             });
   }
 

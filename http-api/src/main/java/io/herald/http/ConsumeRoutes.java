@@ -31,6 +31,7 @@ import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
+import io.herald.http.server.HttpClientStats;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.SessionPhase;
 import io.herald.protocol.message.Headers;
@@ -202,7 +203,10 @@ record ConsumeRoutes(Broker broker) {
             query.duration("timeout", SHORTEST, Duration.ofDays(1)),
             client(exchange),
             responded);
+    HttpClientStats connection = exchange.client(broker.stats());
+    connection.consumes(topic, channel);
     CompletionStage<List<Received>> received = broker.receive(request);
+    var unused = received.thenAccept(taken -> connection.delivered(taken.size()));
     Runnable cancel = () -> received.toCompletableFuture().cancel(false);
     exchange.cancellation().during(received, until, cancel);
     return exchange

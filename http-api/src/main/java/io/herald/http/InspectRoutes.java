@@ -8,6 +8,7 @@ import static java.util.stream.Collectors.joining;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.broker.Broker;
+import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribeHistory;
@@ -31,6 +32,8 @@ import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.limit.PublishTraffic;
+import io.herald.broker.redrive.DeadLetterTrail;
+import io.herald.broker.redrive.DeadLetterTrail.Trail;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
@@ -45,7 +48,8 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
 import io.herald.http.response.MessageResponse.InChannel;
-import io.herald.http.response.MessageResponse.Place;
+import io.herald.http.response.MessageResponse.MessageState;
+import io.herald.http.response.MessageResponse.TracedDeadLetter;
 import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.ConsistencyReport;
 import io.herald.http.response.ResponseBodies.Found;
@@ -80,6 +84,8 @@ import java.util.function.Predicate;
 
 /** Read-only queries of a topic's partitions, on whichever nodes they run. */
 record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndependentNodes) {
+  private static final String DELETED =
+      "; if it existed, it has been deleted, and whether it was processed is unknown";
   private static final int PEEK_LIMIT_DEFAULT = 10;
   private static final int SEARCH_LIMIT_DEFAULT = 100;
   private static final int KEYS_LIMIT_DEFAULT = 20;
@@ -235,15 +241,59 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     long id = exchange.query().messageId();
     return ask(topic, new TraceMessage(id, bodyBytes(exchange.query())))
         .thenApply(answers -> answers.as(MessageTrace.class).get(MessageId.partition(id)))
-        .thenApply(
-            found ->
-                new Trace(
-                    topic,
-                    MessageResponse.of(found.message()),
-                    found.channels().stream().map(ChannelPlace::of).toList()))
+        .thenCompose(found -> trace(topic, found))
         .exceptionallyCompose(
             failure ->
                 isUnknown(failure) ? notFound(topic, id) : CompletableFuture.failedStage(failure));
+  }
+
+  private CompletionStage<Trace> trace(TopicName topic, MessageTrace found) {
+    DeadLetterTrail trails = new DeadLetterTrail(broker, executor);
+    StoredMessage message = found.message();
+    List<ChannelPlace> places = new ArrayList<>();
+    CompletionStage<?> sofar = CompletableFuture.completedFuture(null);
+    for (ChannelTrace channel : found.channels()) { // one at a time, because each may search a log
+      sofar =
+          sofar.thenCompose(done -> place(trails, topic, message, channel)).thenAccept(places::add);
+    }
+    return sofar
+        .thenCompose(
+            done ->
+                message.isDeadLetter()
+                    ? trails.ofLetter(topic, message.id())
+                    : CompletableFuture.completedFuture(Optional.<Trail>empty()))
+        .thenApply(
+            own ->
+                new Trace(
+                    topic,
+                    MessageResponse.of(message),
+                    own.map(TracedDeadLetter::of).orElse(null),
+                    places));
+  }
+
+  /** The state of a message in a channel, with its dead letter if it has one. */
+  private static CompletionStage<ChannelPlace> place(
+      DeadLetterTrail trails, TopicName topic, StoredMessage message, ChannelTrace channel) {
+    ChannelPlace place = ChannelPlace.of(channel);
+    if (!place.hasDeadLetter() && !channel.mayBeDeadLettered()) {
+      return CompletableFuture.completedFuture(place);
+    }
+    return trails
+        .ofMessage(topic, channel.channel(), message)
+        .handle(
+            (trail, failure) -> {
+              if (failure != null) {
+                return place.withoutDeadLetter(
+                    "reading it failed with " + HttpError.of(failure).code());
+              }
+              return trail
+                  .map(TracedDeadLetter::of)
+                  .map(place::with)
+                  .orElseGet(
+                      () ->
+                          place.withoutDeadLetter(
+                              "a limited search of the dead-letter topic did not find it"));
+            });
   }
 
   /**
@@ -260,12 +310,19 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     return ask(topic, new DescribeHistory())
         .thenApply(
             answers -> {
-              throw unknown(topic, id).with(new History(answers.rows(HistoryRange.class)));
+              HistoryRange range = answers.as(HistoryRange.class).get(MessageId.partition(id));
+              boolean isOld = range != null && MessageId.offset(id) < range.firstOffset();
+              throw unknown(topic, id, isOld ? DELETED : "")
+                  .with(new History(answers.rows(HistoryRange.class)));
             });
   }
 
   static HttpError unknown(TopicName topic, long id) {
-    String message = "no message %s in topic %s".formatted(MessageId.toString(id), topic);
+    return unknown(topic, id, "");
+  }
+
+  private static HttpError unknown(TopicName topic, long id, String ending) {
+    String message = "no message %s in topic %s%s".formatted(MessageId.toString(id), topic, ending);
     return new HttpError(404, Reason.MESSAGE_NOT_FOUND.name(), message);
   }
 
@@ -295,7 +352,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
   }
 
   private static InChannel shown(ChannelPeek.Entry entry) {
-    return new InChannel(MessageResponse.of(entry.message()), Place.of(entry.trace()), null);
+    return new InChannel(MessageResponse.of(entry.message()), MessageState.of(entry.trace()), null);
   }
 
   /** Merges the messages of all partitions, up to the limit. */

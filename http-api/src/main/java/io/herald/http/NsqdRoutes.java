@@ -180,6 +180,7 @@ public final class NsqdRoutes implements HttpSite {
     Function<Exchange, Broker> brokers = CallerBroker.of(broker);
     ChannelRoutes.addTo(routes, brokers);
     DeadLetterRoutes.addTo(routes, brokers);
+    ConnectionRoutes.addTo(routes, broker.stats());
     boolean isShared = settings.settings().store().store().isShared();
     ConsumeRoutes.addTo(routes, brokers, topic -> !isShared && isOnSeveralNodes(topic));
     BooleanSupplier hasIndependentNodes = () -> !isShared && hasPeers(status, lookupds);

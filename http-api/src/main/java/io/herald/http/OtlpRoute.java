@@ -225,7 +225,8 @@ final class OtlpRoute {
     }
 
     private CompletionStage<Published> send(String service, List<byte[]> batch, boolean isFirst) {
-      PublishMetadata from = PublishMetadata.of(exchange.remoteAddress(), service);
+      exchange.client(broker.stats()).published(topic, batch.size());
+      PublishMetadata from = exchange.publisher(service);
       String partitionKey = DedupKey.isValid(service) ? service : "";
       return isFirst
           ? broker.publish(topic, partitionKey, batch, 0, from, exchange.cancellation())

@@ -24,6 +24,7 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.EventHeaders;
 import io.herald.http.server.FastPath;
+import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
@@ -138,7 +139,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
    * What a request specifies for all its messages.
    *
    * @param key the partition key; empty = none
-   * @param metadata the publisher's address and the deduplication key, if there is one
+   * @param metadata the publisher and the deduplication key, if there is one
    * @param headers the message headers as JSON; empty = none
    * @param partition the partition that a Youzan client has chosen; negative = none
    */
@@ -148,6 +149,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       long deferMillis,
       PublishMetadata metadata,
       String headers,
+      HttpClientStats client,
       Cancellation cancellation) {
     /** Whether the query chooses the partition, so that the keys of events do not apply. */
     boolean isRouted() {
@@ -156,10 +158,11 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
     Options with(String otherKey, PublishMetadata otherMetadata, String otherHeaders) {
       return new Options(
-          otherKey, partition, deferMillis, otherMetadata, otherHeaders, cancellation);
+          otherKey, partition, deferMillis, otherMetadata, otherHeaders, client, cancellation);
     }
 
     CompletionStage<Published> publish(Broker broker, TopicName topic, List<byte[]> bodies) {
+      client.published(topic, bodies.size());
       PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
       return partition < 0
           ? broker.publish(topic, key, bodies, deferMillis, ofAll, cancellation)
@@ -170,6 +173,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
 
     CompletionStage<Published> publishRest(Broker broker, TopicName topic, List<byte[]> bodies) {
+      client.published(topic, bodies.size());
       PublishMetadata ofAll = metadata.with(Headers.ofAll(headers, bodies.size()));
       return broker.publishRest(
           topic, key, partition, bodies, deferMillis, ofAll, true, cancellation);
@@ -184,7 +188,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           PublishParameters.ofQuery(exchange.request().getUri().rawQueryString().orElse(""));
       String json = headers(exchange, parameters);
       PublishOptions keys = parameters.options();
-      PublishMetadata from = PublishMetadata.of(exchange.remoteAddress());
+      HttpClientStats client = exchange.client(broker.stats());
+      PublishMetadata from = exchange.publisher("");
       int partition =
           (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION - 1, -1);
       if (partition >= 0 && (deferMillis > 0 || !keys.equals(PublishOptions.NONE))) {
@@ -196,6 +201,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           deferMillis,
           keys.once().map(from::once).orElse(from),
           json,
+          client,
           exchange.cancellation());
     } catch (PublishParameters.Invalid option) {
       String code = option.code().name().substring("E_".length());

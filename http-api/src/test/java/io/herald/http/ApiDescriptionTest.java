@@ -77,7 +77,7 @@ class ApiDescriptionTest {
       case READ_ANY, READ_TOPIC, READ_OWN_TOPICS, READ_NODE, SEARCH_TOPIC, SEARCH_NODE -> "read";
       case PUBLISH -> "publish";
       case CONSUME -> "consume";
-      case ADMIN_TOPIC, ADMIN_NODE -> "admin";
+      case ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> "admin";
     };
   }
 

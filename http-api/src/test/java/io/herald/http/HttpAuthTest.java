@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
+import io.herald.broker.stats.ClientConnection;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.MetricsHistory;
@@ -288,7 +289,9 @@ class HttpAuthTest {
             Instant.EPOCH);
     client.published(new TopicName(topic), 1);
     node.broker.stats().topic(new TopicName(topic));
-    node.broker.stats().add(id, client);
+    node.broker
+        .stats()
+        .add(new ClientConnection(id, ClientConnection.Protocol.TCP, client, () -> {}));
   }
 
   private Reply asOps(String method, String target) {

@@ -16,6 +16,7 @@ import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
@@ -53,6 +54,15 @@ class HttpsTest {
       assertThat(node.probe().get("/ping").text()).as("plain, too").isEqualTo("OK");
       try (SSLSocket socket = (SSLSocket) https.connect()) {
         assertThat(socket.getSession().getProtocol()).isEqualTo(protocol);
+        String publish =
+            "POST /pub?topic=kept HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx";
+        socket.getOutputStream().write(publish.getBytes(StandardCharsets.UTF_8));
+        assertThat(socket.getInputStream().read()).isEqualTo('H');
+        assertThat(https.get("/connections?topic=kept").text())
+            .contains(
+                "\"total\":1,",
+                "\"tls_version\":\"" + protocol.replace("v", ""),
+                "\"published\":1,");
       }
     }
   }

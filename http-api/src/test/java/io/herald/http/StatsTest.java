@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.ClientAuth;
+import io.herald.broker.stats.ClientConnection;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.LatencyWindow;
@@ -215,7 +216,9 @@ Producers:
       ClientStats client = client("10.0.0.1:" + i);
       channel.add(i, 0, client);
       client.published(new TopicName("t2"), 1);
-      node.broker.stats().add(i, client);
+      node.broker
+          .stats()
+          .add(new ClientConnection(i, ClientConnection.Protocol.TCP, client, () -> {}));
     }
     assertThat(get("format=json").split("\"client_id\"", -1)).hasSize(2 * 1000 + 1);
   }
@@ -267,11 +270,15 @@ Producers:
     consumer.partition(0).set(IN_FLIGHT, 1);
     consumer.partition(0).set(MESSAGES, 1);
     channel.add(1, 0, consumer);
-    node.broker.stats().add(1, consumer);
+    node.broker
+        .stats()
+        .add(new ClientConnection(1, ClientConnection.Protocol.TCP, consumer, () -> {}));
     ClientStats producer = client("127.0.0.1:34340");
     producer.published(new TopicName("t3"), 2);
     producer.published(new TopicName("t2"), 1);
-    node.broker.stats().add(2, producer);
+    node.broker
+        .stats()
+        .add(new ClientConnection(2, ClientConnection.Protocol.TCP, producer, () -> {}));
   }
 
   private ChannelStats channel() {

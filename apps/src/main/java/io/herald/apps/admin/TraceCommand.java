@@ -4,14 +4,18 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
-import io.herald.http.response.MessageResponse.Place;
+import io.herald.http.response.MessageResponse.MessageState;
 import io.herald.http.response.MessageResponse.TimelineEvent;
+import io.herald.http.response.MessageResponse.TracedDeadLetter;
 import io.herald.http.response.ResponseBodies.Trace;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -47,9 +51,9 @@ public final class TraceCommand implements Callable<Integer> {
     return 0;
   }
 
-  private record Placed(ChannelName channel, @JsonUnwrapped Place place) {
+  private record Placed(ChannelName channel, @JsonUnwrapped MessageState place, Instant endedAt) {
     static Placed of(ChannelPlace place) {
-      return new Placed(place.channel(), place.place());
+      return new Placed(place.channel(), place.place(), place.endedAt());
     }
   }
 
@@ -77,9 +81,9 @@ public final class TraceCommand implements Callable<Integer> {
     lines.add(
         "published %s by %s, %s"
             .formatted(
-                Human.time(message.publishedAt()),
-                message.publishedBy(),
-                Human.size(message.size())));
+                Human.time(message.publishedAt()), sender(trace), Human.size(message.size())));
+    message.publisherClientId().ifPresent(name -> lines.add("client id: " + Printable.of(name)));
+    message.publisherIdentity().ifPresent(name -> lines.add("identity: " + Printable.of(name)));
     if (message.key() != null) {
       lines.add("key: " + TextNode.valueOf(message.key()));
     }
@@ -97,6 +101,69 @@ public final class TraceCommand implements Callable<Integer> {
                 message.bodyTruncated() ? " (truncated)" : "",
                 TextNode.valueOf(message.body()))); // as JSON: no control characters
     lines.addAll(TextTable.of(trace.channels().stream().map(Placed::of).toList()).filled().lines());
+    List<String> notes = notes(trace);
+    if (!notes.isEmpty()) {
+      lines.add("");
+      notes.forEach(note -> lines.addAll(TextTable.wrapped(Printable.of(note))));
+    }
+    lines.addAll(timeline(trace));
+    return lines;
+  }
+
+  private static String sender(Trace trace) {
+    boolean isRedriven =
+        trace.message().onlyFor().isPresent() && trace.message().publishedBy().equals("unknown");
+    return trace.deadLetter() != null
+        ? "Herald, as a dead letter"
+        : isRedriven ? "a redrive" : trace.message().publishedBy();
+  }
+
+  /** Sentences about failures and outcomes, and the commands that follow the message further. */
+  private static List<String> notes(Trace trace) {
+    List<String> notes = new ArrayList<>();
+    TracedDeadLetter own = trace.deadLetter();
+    if (own != null) {
+      notes.add(
+          "It failed in %s/%s after %s: %s"
+              .formatted(
+                  own.originalTopic(),
+                  own.originalChannel(),
+                  TextTable.count(own.attempts(), "attempt"),
+                  own.reason()));
+      notes.add("  original: herald trace %s %s".formatted(own.originalTopic(), own.originalId()));
+      notes.addAll(copy(own));
+    }
+    for (ChannelPlace each : trace.channels()) {
+      if (each.reason() != null) {
+        notes.add(each.channel() + ": failed: " + each.reason());
+      }
+      if (each.note() != null) {
+        notes.add(each.channel() + ": " + each.note());
+      }
+      TracedDeadLetter letter = each.deadLetter();
+      if (letter != null) {
+        notes.add("  dead letter: herald trace %s %s".formatted(letter.topic(), letter.id()));
+        notes.addAll(copy(letter));
+      }
+    }
+    return notes;
+  }
+
+  private static List<String> copy(TracedDeadLetter letter) {
+    if (letter.redrivenAs() != null) {
+      return List.of(
+          "  redriven: herald trace %s %s".formatted(letter.originalTopic(), letter.redrivenAs()));
+    }
+    return List.of(
+        switch (Objects.requireNonNullElse(letter.state(), "ended")) {
+          case "redriven" -> "  redriven, but its copy was not found";
+          case "ended" -> "  it may have been redriven, but no copy was found";
+          default -> "  not redriven; the dead letter's state is " + letter.state();
+        });
+  }
+
+  private static List<String> timeline(Trace trace) {
+    List<String> lines = new ArrayList<>();
     List<Happened> timeline =
         trace.channels().stream()
             .flatMap(each -> each.timeline().stream().map(at -> Happened.of(each.channel(), at)))

@@ -204,6 +204,11 @@ public sealed interface ConnectionMessage {
     INSTANCE
   }
 
+  /** An administrator closes the connection, which drops its unsent replies. */
+  enum Terminate implements Message {
+    INSTANCE
+  }
+
   /** The node is stopping: send the pending replies, send CLOSE_WAIT to consumers, and close. */
   enum Drain implements Message {
     INSTANCE

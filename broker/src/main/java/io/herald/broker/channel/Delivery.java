@@ -11,6 +11,7 @@ import io.herald.broker.api.Subscriber;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.channel.Outboxes.Outbox;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.request.FailMessages;
@@ -486,7 +487,7 @@ final class Delivery {
   private void skipBacklog() {
     ledger.order().skipWaiting();
     if (batches.hasUnread()) {
-      ledger.skipUnread(batches.readableTo());
+      ledger.skipUnread(batches.readableTo(), Outcome.SKIPPED);
       batches.clear();
     }
   }
@@ -752,6 +753,7 @@ final class Delivery {
     @Override
     public void gaveUp(long offset, Subscriber consumer) {
       giveUps.add(offset, consumer.stats());
+      ledger.gaveUp(offset, NodeClock.millis());
     }
 
     @Override

@@ -132,7 +132,7 @@ final class ConnectionSession {
   private boolean awaitsSubscribed; // waiting for the first reply to SUB
   private ClientCommand administered; // the command whose changes are being made, or null
   private boolean isDisconnected; // disconnected by its channel, which no longer replies
-  private boolean isDrained; // drained because the node is stopping
+  private boolean isInterrupted; // by a shutdown or an administrator, so the client is not at fault
   private boolean hasReceivedCommand; // only complete commands count
 
   /** Whether a command was completed since {@link #reservation} was last updated. */
@@ -363,8 +363,13 @@ final class ConnectionSession {
         subscription.requestAnswers();
         subscription.send();
       }
-      subscription.ended(isDrained);
+      subscription.ended(isInterrupted);
     }
+  }
+
+  /** Keeps the messages in flight from counting as failed when the connection ends. */
+  void interrupt() {
+    isInterrupted = true;
   }
 
   boolean hasReceivedCommand() {
@@ -626,6 +631,7 @@ final class ConnectionSession {
       return;
     }
     chargeTo(sub.topic(), ErrorCode.E_SUB_FAILED, "SUB");
+    stats.consumes(sub.topic(), sub.channel());
     HeaderFilter filter = client.validFilter();
     partitionBytes = PARTITION_BYTES + filter.textBytes() + filter.compiledBytes();
     OpenTopic open = context.directory().find(sub.topic());
@@ -908,7 +914,7 @@ final class ConnectionSession {
   }
 
   private void drain() {
-    isDrained = true;
+    isInterrupted = true;
     publishing.throttle().stop();
     retryThrottled();
     if (phase == SessionPhase.SUBSCRIBED) {

@@ -13,11 +13,13 @@ import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import io.herald.broker.api.ConnectionMessage;
+import io.herald.broker.api.ConnectionMessage.Terminate;
 import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.connection.ClientWatch.Input;
 import io.herald.broker.connection.SocketFlow.Bytes;
 import io.herald.broker.connection.SocketFlow.Output;
 import io.herald.broker.loop.FairScheduler;
+import io.herald.broker.stats.ClientConnection;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.node.Rejections.Reason;
@@ -30,6 +32,7 @@ import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.util.NetUtil;
 import io.netty.util.concurrent.FastThreadLocal;
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Objects;
@@ -172,7 +175,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
               NetUtil.toSocketAddressString(remote),
               ClientIdentity.unknown(remoteIp),
               NodeClock.instant());
-      context.stats().add(id, stats);
+      context
+          .stats()
+          .add(
+              new ClientConnection(
+                  id, ClientConnection.Protocol.TCP, stats, () -> self.tell(Terminate.INSTANCE)));
       context.connections().add(id, self);
       session =
           new ConnectionSession(
@@ -194,6 +201,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         } else {
           completeStage();
         }
+        return BoxedUnit.UNIT;
+      }
+      if (envelope._2() == Terminate.INSTANCE) {
+        session.interrupt();
+        abort(new IOException("closed by an administrator"));
         return BoxedUnit.UNIT;
       }
       if (envelope._2() instanceof Terminated terminated) {
@@ -298,8 +310,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
      */
     private void abort(Reason reason, String why) {
       session.rejected(reason, why);
+      abort(new TimeoutException(why));
+    }
+
+    private void abort(Exception cause) {
       if (!isClosed(out)) {
-        fail(out, new TimeoutException(why));
+        fail(out, cause);
       }
       end();
     }

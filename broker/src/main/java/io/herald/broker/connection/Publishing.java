@@ -18,6 +18,7 @@ import io.herald.broker.publish.AppendSender.Destination;
 import io.herald.broker.publish.PublishAdmission;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
+import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
@@ -70,7 +71,7 @@ final class Publishing {
   private final Throttle throttle;
   private final AppendSender sender;
   private PublishMetadata metadata;
-
+  private ClientAuth auth = ClientAuth.NONE; // the one that is in the metadata
   private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
 
   private boolean warnsUser;
@@ -123,11 +124,16 @@ final class Publishing {
 
   void identified(NegotiatedSettings client) {
     clientId = client.identity().clientId();
-    metadata = PublishMetadata.of(stats.remoteAddress(), clientId);
+    describeClient();
     admission.identified(metadata);
     warnsUser =
         client.headers() == Headers.Layout.IF_ANY || client.headers() == Headers.Layout.WITH_KEY;
     wantsIds = client.messageIds();
+  }
+
+  private void describeClient() {
+    auth = stats.auth();
+    metadata = PublishMetadata.of(stats.remoteAddress(), clientId, auth.identity());
   }
 
   /** Handles PUB, MPUB or DPUB. The body stays in the input until {@link #send}. */
@@ -253,6 +259,9 @@ final class Publishing {
     if (sender.hasMoved(destination, partition.actor())) {
       heldFor = WaitsFor.ANSWERS;
       return null;
+    }
+    if (!auth.equals(stats.auth())) {
+      describeClient();
     }
     PublishMetadata from = options.once().map(metadata::once).orElse(metadata);
     Collector collector =

@@ -451,6 +451,7 @@ public final class Subscription {
       outbound.send(slice);
     }
     shares.delivered(deliver.partition(), count);
+    consumer.stats().delivered(count);
   }
 
   /**

@@ -8,10 +8,12 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.Counters;
+import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -368,7 +370,13 @@ public final class ChannelLedger {
 
   /** Skips unread messages up to {@code upTo}, because their bytes are damaged or missing. */
   public void skipUnread(long upTo) {
+    skipUnread(upTo, Outcome.LOST);
+  }
+
+  /** Skips unread messages up to {@code upTo}, for any reason. */
+  public void skipUnread(long upTo, Outcome why) {
     if (upTo > messages.end()) { // otherwise the open span must stay open
+      recordRemoval(why, messages.end(), upTo);
       parked.close();
       newMessages.skip(upTo);
     }
@@ -425,7 +433,7 @@ public final class ChannelLedger {
     if (messages.state(slot) != FETCHING) {
       return false;
     } else if (!isForIt) {
-      skip(offset);
+      finishFetched(offset);
       changes.skipped(offset, offset + 1);
       return false;
     } else if (!order.admits(offset, slot)) {
@@ -458,7 +466,7 @@ public final class ChannelLedger {
       if (slots.attempts[index] == 0) {
         order.expiresUndelivered(offset);
       }
-      skip(offset);
+      finishFetched(offset);
       changes.expired(offset, offset + 1);
       return Redelivery.EXPIRED;
     }
@@ -470,7 +478,8 @@ public final class ChannelLedger {
     boolean isFirstDelivery = slots.attempts[index] == 0;
     long wanted = dispatcher.wanted(offset, isFirstDelivery);
     if (dispatcher.isUnwanted(offset, isFirstDelivery, wanted)) {
-      skip(offset);
+      finishFetched(offset);
+      changes.outcomes.add(Outcome.FILTERED, offset, 0);
       newMessages.unwantedCount++;
       return Redelivery.UNWANTED;
     }
@@ -510,13 +519,17 @@ public final class ChannelLedger {
 
   /** Finishes a message whose bytes turned out to be damaged or missing. */
   public boolean skip(long offset) {
-    int slot = messages.find(offset);
-    if (messages.state(slot) != FETCHING) {
+    if (messages.state(messages.find(offset)) != FETCHING) {
       return false;
     }
-    messages.finish(slot);
-    changes.finished(offset);
+    finishFetched(offset);
+    changes.outcomes.add(Outcome.LOST, offset, 0);
     return true;
+  }
+
+  private void finishFetched(long offset) {
+    messages.finish(messages.find(offset));
+    changes.finished(offset);
   }
 
   /** The messages that have reached the attempt limit. */
@@ -567,6 +580,14 @@ public final class ChannelLedger {
    * @return false if it is not deferred, or if too many unread messages have been cancelled
    */
   public boolean cancel(long offset, long dueMillis, long nowMillis) {
+    boolean isCancelled = removeDeferred(offset, dueMillis, nowMillis);
+    if (isCancelled) {
+      changes.outcomes.add(Outcome.CANCELED, offset, nowMillis);
+    }
+    return isCancelled;
+  }
+
+  private boolean removeDeferred(long offset, long dueMillis, long nowMillis) {
     if (parked.contains(offset, dueMillis)) {
       boolean isCancelled = dueMillis > nowMillis && parked.hasRoomToCancel();
       if (isCancelled) {
@@ -579,7 +600,7 @@ public final class ChannelLedger {
             ? dueMillis > nowMillis || newMessages.isCancelled(offset)
             : messages.state(messages.find(offset)) == DEFERRED
                 || (dueMillis > nowMillis && waitsUntried(offset));
-    return isDeferred && drop(offset);
+    return isDeferred && remove(offset);
   }
 
   /** Whether a message waits for its key, or has not been checked since its key was released. */
@@ -592,9 +613,18 @@ public final class ChannelLedger {
   /**
    * Finishes a waiting, blocked or unread message, so that it is never delivered.
    *
+   * @param atMillis the time for its trace; 0 = unknown
    * @return false if it is in another state, or if too many unread messages have been dropped
    */
-  public boolean drop(long offset) {
+  public boolean drop(long offset, Outcome why, long atMillis) {
+    boolean isDropped = remove(offset);
+    if (isDropped) {
+      changes.outcomes.add(why, offset, atMillis);
+    }
+    return isDropped;
+  }
+
+  private boolean remove(long offset) {
     return offset >= messages.end()
         ? newMessages.cancel(offset)
         : order.drop(offset) || redeliveries.drop(offset, changes);
@@ -717,6 +747,11 @@ public final class ChannelLedger {
 
   /** Drops all messages below {@code upTo}, in any state; later FINs for them fail. */
   public void empty(long upTo) {
+    removeBelow(upTo, Outcome.EMPTIED);
+  }
+
+  private void removeBelow(long upTo, Outcome why) {
+    recordRemoval(why, 0, upTo);
     order.removeBelow(upTo);
     window.dropBelow(upTo);
     parked.removeBelow(upTo);
@@ -732,9 +767,31 @@ public final class ChannelLedger {
   public long dropBelow(long upTo, OffsetRanges foreign) {
     long notForIt = newMessages.skip(foreign.within(messages.end(), upTo));
     long unfinished = seekEffect(Seek.skipTo(upTo)).skipped() - notForIt;
-    empty(upTo);
+    removeBelow(upTo, Outcome.DROPPED);
     changes.dropped(unfinished);
     return unfinished;
+  }
+
+  /** Records the outcome of the unfinished messages in a range, before they are removed. */
+  private void recordRemoval(Outcome why, long from, long to) {
+    long end = Math.min(to, readOffset());
+    if (from < end) {
+      LedgerView view = view();
+      for (long at = view.nextUnfinished(from); at < end; at = view.nextUnfinished(at + 1)) {
+        changes.outcomes.add(why, at, 0);
+      }
+      for (DeferredSpan span : DeferredSpan.within(parked.spans(), from, end)) {
+        // Consumers may have finished the other messages between its bounds.
+        boolean isSolid = !span.isEstimate() && span.count() == span.to() - span.from();
+        changes.outcomes.add(
+            isSolid ? why : Outcome.ENDED, OffsetRanges.of(span.from(), span.to()));
+      }
+    }
+    long unreadFrom = Math.max(from, readOffset());
+    if (unreadFrom < to) {
+      OffsetRanges cancelled = OffsetRanges.copyOf(cancelledUnread.subSet(unreadFrom, to));
+      changes.outcomes.add(why, cancelled.gapsWithin(unreadFrom, to));
+    }
   }
 
   /**
@@ -745,6 +802,9 @@ public final class ChannelLedger {
    */
   public void lose(OffsetRanges offsets) {
     lost = offsets;
+    for (int range = 0; range < offsets.rangeCount(); range++) {
+      recordRemoval(Outcome.LOST, offsets.start(range), Math.min(offsets.end(range), readOffset()));
+    }
     long[] slotted = slottedWithin(offsets);
     long[] queuedFirst = order.remove(offsets, slotted);
     window.remove(offsets::contains);
@@ -797,6 +857,9 @@ public final class ChannelLedger {
       throw new IllegalArgumentException(
           "cannot rewind from " + readOffset() + " to " + seek.offset());
     }
+    if (!seek.isRewind()) {
+      recordRemoval(Outcome.SKIPPED, 0, seek.offset());
+    }
     parked.removeFrom(seek.keptTo());
     window.removeFrom(seek.keptTo());
     messages.restartAt(seek.offset());
@@ -838,6 +901,11 @@ public final class ChannelLedger {
   /** Sets the observer for tracing; null removes it. */
   public void observer(MessageObserver observer) {
     changes.observer(observer);
+  }
+
+  /** Notes that a consumer's FIN has probably discarded this message. */
+  public void gaveUp(long offset, long nowMillis) {
+    changes.outcomes.add(Outcome.GAVE_UP, offset, nowMillis);
   }
 
   public LedgerView view() {

@@ -34,6 +34,7 @@ final class CursorChanges {
   final RetiredOffsets dead;
   final RetiredOffsets expired;
   final RetiredOffsets skipped;
+  final Outcomes outcomes;
   private long flushedFloor;
   private long flushedReadTo;
   private CursorAdvanced inProgress; // null = none
@@ -52,6 +53,7 @@ final class CursorChanges {
     dead = new RetiredOffsets(recovered.retired().dead());
     expired = new RetiredOffsets(recovered.retired().expired());
     skipped = new RetiredOffsets(recovered.retired().skipped());
+    outcomes = new Outcomes(recovered);
     begunNumber = recovered.flushNumber();
     confirmedNumber = begunNumber;
     flushedFloor = recovered.ackFloor();
@@ -136,7 +138,11 @@ final class CursorChanges {
   /** Estimated heap usage, including the stored cursor's copy of the retired offsets. */
   long heapBytes() {
     long longs = finished.bits.length + 2L * finished.starts.length + changed.offsets.length;
-    return Long.BYTES * longs + dead.heapBytes() + expired.heapBytes() + skipped.heapBytes();
+    return Long.BYTES * longs
+        + dead.heapBytes()
+        + expired.heapBytes()
+        + skipped.heapBytes()
+        + outcomes.heapBytes();
   }
 
   private boolean isFlushedTo(long floor, long readTo) {
@@ -214,6 +220,7 @@ final class CursorChanges {
     dead.restartedAt(offset);
     expired.restartedAt(offset);
     skipped.restartedAt(offset);
+    outcomes.removeFrom(offset);
     flushedFloor = seek.isRewind() ? Math.min(flushedFloor, offset) : offset;
     flushedReadTo = seek.isRewind() ? Math.min(flushedReadTo, offset) : offset;
     isDirty =
@@ -530,6 +537,11 @@ final class CursorChanges {
         count += ends[i] - starts[i];
       }
       return count;
+    }
+
+    /** Whether {@link #contains} may be wrong, because such old offsets are only counted. */
+    boolean hasForgotten(long offset) {
+      return offset < known.foldedTo();
     }
 
     boolean contains(long offset) {

@@ -7,6 +7,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_
 
 import io.herald.broker.delivery.LedgerView.KeyQueue;
 import io.herald.broker.delivery.LedgerView.Ordering;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
@@ -572,8 +573,8 @@ public final class KeyOrder {
 
   /** Finishes a message that {@link #stalled} returned, if it is still stalled. */
   public boolean lose(long offset) {
-    return drop(offset)
-        || (isStalled(messages.state(messages.find(offset))) && ledger.drop(offset));
+    return (waiting.contains(offset) || isStalled(messages.state(messages.find(offset))))
+        && ledger.drop(offset, Outcome.LOST, 0);
   }
 
   /** Finishes a message if it waits without a slot. */
@@ -591,6 +592,8 @@ public final class KeyOrder {
     int count = waiting.size();
     if (count > 0) {
       waiting.forEach(0, Long.MAX_VALUE, offset -> changes.finished(offset, offset + 1));
+      waiting.forEach(
+          0, Long.MAX_VALUE, offset -> changes.outcomes.add(Outcome.SKIPPED, offset, 0));
       waiting.clear();
       keys.wentStale(count);
     }

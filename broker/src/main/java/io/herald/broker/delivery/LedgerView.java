@@ -1,6 +1,8 @@
 package io.herald.broker.delivery;
 
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.delivery.Outcomes.Ending;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -63,6 +65,23 @@ public final class LedgerView {
       return MessageState.DEAD_LETTERED;
     }
     return ledger.changes.expired.contains(offset) ? MessageState.EXPIRED : MessageState.FINISHED;
+  }
+
+  /** How a message in the state {@link Place#FINISHED} ended. */
+  public Ending ending(long offset) {
+    CursorChanges changes = ledger.changes;
+    Ending recorded = changes.outcomes.of(offset);
+    boolean isUncertain =
+        mayBeDeadLettered(offset)
+            || changes.expired.hasForgotten(offset)
+            || changes.skipped.hasForgotten(offset)
+            || changes.skipped.contains(offset);
+    return recorded.outcome() == Outcome.FINISHED && isUncertain ? Ending.UNKNOWN : recorded;
+  }
+
+  /** Whether a message is too old for {@link #at} to tell whether it was dead-lettered. */
+  public boolean mayBeDeadLettered(long offset) {
+    return ledger.changes.dead.hasForgotten(offset);
   }
 
   /** Up to {@code max} in-flight offsets, in ascending order. */
@@ -210,9 +229,7 @@ public final class LedgerView {
       DEFERRED,
       /** Being moved to the dead-letter topic. */
       DEAD_LETTERING,
-      /**
-       * Will not be redelivered: finished by a client, emptied, or skipped by sampling consumers.
-       */
+      /** Will not be redelivered; {@link LedgerView#ending} tells why. */
       FINISHED,
       DEAD_LETTERED,
       /** Too old to be delivered. */

@@ -6,6 +6,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 
 import io.herald.broker.delivery.ChannelLedger.DeliverySink;
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -306,6 +307,7 @@ final class NewMessages implements Dispatcher.Allotment {
   @Override
   public void drop(long offset) {
     unwantedCount++;
+    changes.outcomes.add(Outcome.FILTERED, offset, 0);
     messages.append(1, FINISHED, 0, -1, 0, 0);
     changes.finished(offset);
   }

@@ -6,6 +6,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGH
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
 
 import io.herald.broker.delivery.FailureReasons.Report;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -255,7 +256,7 @@ public final class PendingDeadLetters {
       return false;
     }
     int attempts = attempts(offset);
-    lose(offset);
+    finish(offset);
     changes.dead(offset, attempts);
     return true;
   }
@@ -265,10 +266,15 @@ public final class PendingDeadLetters {
     if (!isInProgress(offset)) {
       return false;
     }
+    finish(offset);
+    changes.outcomes.add(Outcome.LOST, offset, 0);
+    return true;
+  }
+
+  private void finish(long offset) {
     reasons.remove(offset);
     messages.finish(messages.find(offset));
     changes.finished(offset);
-    return true;
   }
 
   /** Returns a message to the head of the queue, because it could not be published. */

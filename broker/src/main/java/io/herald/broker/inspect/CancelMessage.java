@@ -10,7 +10,6 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
-import java.util.Locale;
 
 /**
  * Cancels a deferred message in one channel, so that the channel never delivers it. Returns {@link
@@ -68,10 +67,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
               replyTo.refuse(
                   Reason.MESSAGE_NOT_DEFERRED,
                   "message %s is %s in channel %s"
-                      .formatted(
-                          MessageId.toString(request.id),
-                          before.state().name().toLowerCase(Locale.ROOT),
-                          channel()));
+                      .formatted(MessageId.toString(request.id), before.word(), channel()));
             }
           },
           replyTo::refuse);

@@ -1,10 +1,13 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.delivery.Outcomes.Outcome;
+import io.herald.broker.request.ChannelAccess;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 
 /**
  * The state of a message in one channel.
@@ -13,10 +16,15 @@ import java.util.Locale;
  * @param clientId the ID of the client that holds it, as in /stats; empty unless it is in flight
  * @param hostname that client's hostname, as in /stats
  * @param remoteAddress that client's address, {@code host:port}
- * @param sinceMillis when it was delivered, in epoch milliseconds; 0 unless it is in flight
+ * @param sinceMillis in flight: when it was delivered; finished: when it ended, if that is known;
+ *     in epoch milliseconds, otherwise 0
  * @param untilMillis in flight: when it times out; deferred: when it is due; in epoch milliseconds,
  *     otherwise 0
  * @param timeline recorded events, oldest first
+ * @param outcome the {@link Outcome#word} of a message in the state {@link State#FINISHED}. It is
+ *     text, because older nodes reject new constants
+ * @param reason why it is blocked or being dead-lettered
+ * @param mayBeDeadLettered whether the channel no longer knows if it has dead-lettered the message
  */
 public record ChannelTrace(
     ChannelName channel,
@@ -27,7 +35,55 @@ public record ChannelTrace(
     String remoteAddress,
     long sinceMillis,
     long untilMillis,
-    List<TraceEvent> timeline) {
+    List<TraceEvent> timeline,
+    Optional<String> outcome,
+    Optional<String> reason,
+    boolean mayBeDeadLettered) {
+
+  /** A trace without details about a failure or an outcome. */
+  public ChannelTrace(
+      ChannelName channel,
+      State state,
+      int attempts,
+      String clientId,
+      String hostname,
+      String remoteAddress,
+      long sinceMillis,
+      long untilMillis,
+      List<TraceEvent> timeline) {
+    this(
+        channel,
+        state,
+        attempts,
+        clientId,
+        hostname,
+        remoteAddress,
+        sinceMillis,
+        untilMillis,
+        timeline,
+        Optional.empty(),
+        Optional.empty(),
+        false);
+  }
+
+  /**
+   * The state as users see it. A message is {@code finished} only if a consumer is known to have
+   * finished it, either from the channel's memory or from the timeline.
+   */
+  public String word() {
+    if (state != State.FINISHED) {
+      return state.name().toLowerCase(Locale.ROOT);
+    }
+    String known = outcome.orElse(Outcome.ENDED.word());
+    if (!known.equals(Outcome.ENDED.word()) || timeline.isEmpty()) {
+      return known;
+    }
+    TraceEvent last = timeline.get(timeline.size() - 1);
+    // The timeline does not record whether the client is one that gives up.
+    return last.isFinal() && !(last.isFinish() && last.attempts() == ChannelAccess.GIVE_UP_ATTEMPT)
+        ? last.what()
+        : known;
+  }
 
   ChannelTrace with(List<TimelineEntry> happened) {
     return new ChannelTrace(
@@ -39,7 +95,10 @@ public record ChannelTrace(
         remoteAddress,
         sinceMillis,
         untilMillis,
-        happened.stream().map(TraceEvent::of).toList());
+        happened.stream().map(TraceEvent::of).toList(),
+        outcome,
+        reason,
+        mayBeDeadLettered);
   }
 
   /** A copy of this trace for an unread message that the log shows as deferred. */
@@ -75,7 +134,7 @@ public record ChannelTrace(
     OTHER_CHANNEL,
     /** Has exhausted its attempts and is being moved to the dead-letter topic. */
     DEAD_LETTERING,
-    /** Finished by a client, removed by emptying the channel, or skipped by sampling. */
+    /** Will not be delivered again; {@link ChannelTrace#word} tells why. */
     FINISHED,
     DEAD_LETTERED,
     EXPIRED
@@ -105,6 +164,12 @@ public record ChannelTrace(
 
     private static String word(MessageEvent event) {
       return event.name().toLowerCase(Locale.ROOT);
+    }
+
+    private boolean isFinal() {
+      return isFinish()
+          || what.equals(word(MessageEvent.EXPIRED))
+          || what.equals(word(MessageEvent.DEAD_LETTERED));
     }
 
     /** Whether a client finished the message. */

@@ -3,6 +3,8 @@ package io.herald.broker.inspect;
 import io.herald.broker.delivery.LedgerView;
 import io.herald.broker.delivery.LedgerView.MessageState;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.delivery.Outcomes.Ending;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.request.ChannelAccess;
@@ -15,6 +17,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -52,7 +55,13 @@ public final class ChannelView {
   /** The state of the message at this offset, which must not be parked. */
   public ChannelTrace trace(long offset) {
     MessageState seen = view.at(offset);
-    State state = state(offset, seen.place());
+    if (seen.place() == Place.FINISHED) {
+      return ended(offset);
+    }
+    State state =
+        seen.place() == Place.UNREAD && offset >= channel.readableTo()
+            ? State.HELD
+            : State.valueOf(seen.place().name());
     ClientStats client = clients.get(seen.consumer());
     return new ChannelTrace(
         name,
@@ -63,17 +72,32 @@ public final class ChannelView {
         client == null ? "" : client.remoteAddress(),
         seen.sinceMillis(),
         seen.untilMillis(),
-        List.of());
+        List.of(),
+        Optional.empty(),
+        Optional.of(view.failureReason(offset)).filter(why -> !why.isEmpty()),
+        false);
   }
 
-  private State state(long offset, Place place) {
-    if (place == Place.UNREAD && offset >= channel.readableTo()) {
-      return State.HELD;
+  private ChannelTrace ended(long offset) {
+    Ending ending = view.ending(offset);
+    boolean isUnknown = ending.outcome() == Outcome.ENDED;
+    if (isUnknown && offset < channel.startOffset()) {
+      return new ChannelTrace(name, State.BEFORE_START, 0, "", "", "", 0, 0, List.of());
     }
-    if (place == Place.FINISHED && offset < channel.startOffset()) {
-      return State.BEFORE_START;
-    }
-    return State.valueOf(place.name());
+    int attempts = ending.outcome() == Outcome.GAVE_UP ? ChannelAccess.GIVE_UP_ATTEMPT : 0;
+    return new ChannelTrace(
+        name,
+        State.FINISHED,
+        attempts,
+        "",
+        "",
+        "",
+        ending.atMillis(),
+        0,
+        List.of(),
+        Optional.of(ending.outcome().word()),
+        Optional.empty(),
+        isUnknown && view.mayBeDeadLettered(offset));
   }
 
   /** Up to {@code limit} messages in a state, after skipping the first {@code passed}. */
@@ -95,7 +119,7 @@ public final class ChannelView {
           case DEFERRED -> deferred(end);
           case WAITING_FOR_KEY -> traced(view.waitingForKey(end));
           case BLOCKED -> traced(view.blocked(end));
-          case GAVE_UP -> Arrays.stream(channel.gaveUp()).mapToObj(this::gaveUp);
+          case GAVE_UP -> traced(channel.gaveUp());
         };
     boolean isPartial = state == PeekState.DEFERRED && spans().anyMatch(span -> span.count() > 1);
     return new Listed(messages.skip(passed).limit(limit).toList(), total, isPartial);
@@ -103,16 +127,6 @@ public final class ChannelView {
 
   private Stream<Peeked> traced(long[] offsets) {
     return Arrays.stream(offsets).mapToObj(offset -> new Peeked(offset, trace(offset)));
-  }
-
-  /** The ledger forgets the attempts of a finished message, but here they are known. */
-  private Peeked gaveUp(long offset) {
-    return new Peeked(
-        offset,
-        view.at(offset).place() == Place.FINISHED
-            ? new ChannelTrace(
-                name, State.FINISHED, ChannelAccess.GIVE_UP_ATTEMPT, "", "", "", 0, 0, List.of())
-            : trace(offset));
   }
 
   private long[] ready(int limit) {

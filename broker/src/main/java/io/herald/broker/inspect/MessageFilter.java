@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
@@ -24,13 +25,31 @@ import java.util.Optional;
  *     the body
  * @param header {@code NAME=VALUE} of a header; empty = any
  * @param key the partition key; empty = any
+ * @param dedupKey the deduplication key; empty = any. Only searches apply it, and older nodes
+ *     ignore it
  */
 public record MessageFilter(
-    String contains, String field, String value, String header, Optional<String> key) {
+    String contains,
+    String field,
+    String value,
+    String header,
+    Optional<String> key,
+    Optional<DedupKey> dedupKey) {
   public static final MessageFilter ANY = containing("");
 
   private static final JsonFactory JSON = UntrustedJson.factory();
   private static final ByteSearch ESCAPE = new ByteSearch("\\"); // names may contain escapes
+
+  /** A filter for any deduplication key. */
+  public MessageFilter(
+      String contains, String field, String value, String header, Optional<String> key) {
+    this(contains, field, value, header, key, Optional.empty());
+  }
+
+  /** A filter for the message that was stored with this deduplication key. */
+  public static MessageFilter storedWith(DedupKey dedupKey) {
+    return new MessageFilter("", "", "", "", Optional.empty(), Optional.of(dedupKey));
+  }
 
   /** A filter with no other condition than text in the body. */
   public static MessageFilter containing(String text) {
@@ -50,6 +69,7 @@ public record MessageFilter(
     private final String value;
     private final String[] header; // name and value
     private final Optional<String> key;
+    private final Optional<DedupKey> dedupKey;
 
     private Matcher(MessageFilter filter) {
       contained = new ByteSearch(filter.contains());
@@ -57,6 +77,7 @@ public record MessageFilter(
       requiredName = new ByteSearch(path == null ? "" : path.requiredName());
       value = filter.value();
       key = filter.key();
+      dedupKey = filter.dedupKey();
       header = filter.header().split("=", 2);
     }
 
@@ -76,7 +97,8 @@ public record MessageFilter(
       int from = at + MessageFrame.HEADER_BYTES;
       int to = MessageFrame.next(bytes, at);
       Headers headers = batch.metadata().headers();
-      if (!matches(headers.keyOf(offset), headers.of(offset), bytes, from, to)) {
+      if ((dedupKey.isPresent() && !batch.metadata().keys().has(offset, dedupKey.get()))
+          || !matches(headers.keyOf(offset), headers.of(offset), bytes, from, to)) {
         return Optional.empty();
       }
       StoredMessage hit = StoredMessage.of(batch, at, offset, bodyBytesMax);

@@ -9,6 +9,7 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.text.Excerpt;
+import io.herald.protocol.text.Printable;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Optional;
@@ -26,6 +27,8 @@ import java.util.Optional;
  * @param bodyBytes size of the whole body, at least 1
  * @param body the whole body or a prefix of it
  * @param match the part of the whole body that a filter has matched
+ * @param publisherClientId the publisher's ID from IDENTIFY, made printable
+ * @param publisherIdentity the name under which the publisher authenticated
  */
 public record StoredMessage(
     long id,
@@ -37,9 +40,11 @@ public record StoredMessage(
     String headers,
     int bodyBytes,
     byte[] body,
-    Optional<Excerpt> match) {
+    Optional<Excerpt> match,
+    Optional<String> publisherClientId,
+    Optional<String> publisherIdentity) {
 
-  /** A message without a match. */
+  /** A message without a match, and without its publisher's names. */
   public StoredMessage(
       long id,
       long timestampNanos,
@@ -60,6 +65,8 @@ public record StoredMessage(
         headers,
         bodyBytes,
         body,
+        Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 
@@ -76,7 +83,9 @@ public record StoredMessage(
         headers,
         bodyBytes,
         prefix,
-        bodyBytesMax == 0 ? Optional.empty() : found);
+        bodyBytesMax == 0 ? Optional.empty() : found,
+        publisherClientId,
+        publisherIdentity);
   }
 
   /** The message that has failed, given the {@link #deadLetter} of this one. */
@@ -110,7 +119,10 @@ public record StoredMessage(
 
   /** Like {@link #shownBytes}, plus an estimate for the other fields. */
   long heapBytes() {
-    return shownBytes() + 200L;
+    return shownBytes()
+        + 200L
+        + publisherClientId.orElse("").length()
+        + publisherIdentity.orElse("").length();
   }
 
   public Instant publishedAt() {
@@ -122,7 +134,12 @@ public record StoredMessage(
    * of its content. See {@link MessageBatch#isDeadLetter}.
    */
   public Optional<DeadLetter> deadLetter() {
-    return publishedBy.isEmpty() && audience.isEmpty() ? DeadLetter.parse(body) : Optional.empty();
+    return isDeadLetter() ? DeadLetter.parse(body) : Optional.empty();
+  }
+
+  /** See {@link MessageBatch#isDeadLetter}. */
+  public boolean isDeadLetter() {
+    return publishedBy.isEmpty() && audience.isEmpty();
   }
 
   public boolean isFor(ChannelName channel) {
@@ -143,6 +160,9 @@ public record StoredMessage(
         batch.metadata().headers().keyOf(offset),
         batch.metadata().headers().of(offset),
         bodyBytes,
-        Arrays.copyOfRange(frames, bodyAt, bodyAt + Math.min(bodyBytes, bodyBytesMax)));
+        Arrays.copyOfRange(frames, bodyAt, bodyAt + Math.min(bodyBytes, bodyBytesMax)),
+        Optional.empty(),
+        batch.publisherClientId(offset).map(Printable::of),
+        batch.publisherIdentity(offset));
   }
 }

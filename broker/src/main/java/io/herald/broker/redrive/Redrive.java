@@ -172,16 +172,30 @@ public final class Redrive implements DeadLetterScan.Visitor {
     TopicSpec spec = source.spec();
     SortedMap<Integer, List<Selected>> batches = new TreeMap<>();
     for (Selected each : letters) {
-      String key = each.message().key();
-      int index =
-          spec.hasMovedKeys() && !key.isEmpty()
-              ? spec.partitionOf(key)
-              : MessageId.partition(each.letter().id());
-      // A re-created topic may have fewer partitions, and a retry must reach the same one.
-      int existing = spec.has(index) ? index : key.isEmpty() ? 0 : spec.partitionOf(key);
+      int existing = partitionOf(each.letter(), each.message().key(), spec);
       batches.computeIfAbsent(existing, any -> new ArrayList<>()).add(each);
     }
     return batches;
+  }
+
+  /** The partition to which a dead letter with this partition key returns. */
+  static int partitionOf(DeadLetter letter, String key, TopicSpec spec) {
+    int index =
+        spec.hasMovedKeys() && !key.isEmpty()
+            ? spec.partitionOf(key)
+            : MessageId.partition(letter.id());
+    // A re-created topic may have fewer partitions, and a retry must reach the same one.
+    return spec.has(index) ? index : key.isEmpty() ? 0 : spec.partitionOf(key);
+  }
+
+  /**
+   * The deduplication key of a dead letter's copy. A dead letter that a seek or a new channel has
+   * brought back can be redriven again. No client can use the same key, because it contains control
+   * characters.
+   */
+  static DedupKey key(TopicName deadLetterTopic, Seeks seeks, long letterId) {
+    long generation = seeks.generation(MessageId.offset(letterId));
+    return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation);
   }
 
   /** Publishes a batch atomically or, if some of it is already stored, the rest one by one. */
@@ -225,18 +239,9 @@ public final class Redrive implements DeadLetterScan.Visitor {
       for (Selected each : letters) {
         StoredMessage message = each.message();
         headers.add(Headers.ofFirst(message.headers()).withKey(message.key(), 1), keys.size());
-        keys.add(key(message.id()));
+        keys.add(key(deadLetterTopic, seeks, message.id()));
       }
       return PublishMetadata.UNKNOWN.with(headers.build()).eachOnce(keys);
-    }
-
-    /**
-     * A dead letter that a seek or a new channel has brought back can be redriven again. No client
-     * can use the same key, because it contains control characters.
-     */
-    private DedupKey key(long letterId) {
-      long generation = seeks.generation(MessageId.offset(letterId));
-      return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation);
     }
   }
 }

@@ -83,7 +83,7 @@ public interface ChannelAccess {
       long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> refused);
 
   /**
-   * Finishes messages that are not in flight.
+   * Finishes dead letters that have been redriven and are not in flight.
    *
    * @param done runs once the change is persisted; in-flight messages are not dropped
    */

@@ -8,6 +8,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +32,7 @@ public final class BrokerStats {
   private final Instant startedAt;
   private final ConcurrentNavigableMap<TopicName, TopicStats> topics =
       new ConcurrentSkipListMap<>();
-  private final Map<Long, ClientStats> connections = new ConcurrentHashMap<>();
+  private final Map<Long, ClientConnection> connections = new ConcurrentHashMap<>();
   private final ConnectionCounters connectionCounters =
       new ConnectionCounters(new Rejections(this::knows, NodeClock::monotonicNanos));
   private final Set<CompletableFuture<Void>> loading = ConcurrentHashMap.newKeySet();
@@ -173,7 +174,15 @@ public final class BrokerStats {
    * /stats.
    */
   public Collection<ClientStats> connections() {
-    return connections.values();
+    return connections.values().stream()
+        .filter(each -> each.protocol() == ClientConnection.Protocol.TCP)
+        .map(ClientConnection::stats)
+        .toList();
+  }
+
+  /** All TCP connections, and the HTTP connections that have published or consumed, by ID. */
+  public Map<Long, ClientConnection> clientConnections() {
+    return Collections.unmodifiableMap(connections);
   }
 
   /** Counts of open and refused connections across all ports. */
@@ -242,11 +251,11 @@ public final class BrokerStats {
     return times;
   }
 
-  public void add(long connectionId, ClientStats client) {
-    connections.put(connectionId, client);
+  public void add(ClientConnection connection) {
+    connections.put(connection.id(), connection);
   }
 
   public void remove(long connectionId) {
-    connections.remove(connectionId);
+    Optional.ofNullable(connections.remove(connectionId)).ifPresent(ClientConnection::removed);
   }
 }

@@ -1,9 +1,11 @@
 package io.herald.broker.stats;
 
 import io.herald.protocol.command.SessionPhase;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -16,10 +18,18 @@ public final class ClientStats extends PartitionedCounts {
   private final String remoteAddress;
   private final Instant connectedAt;
   private final Map<TopicName, AtomicLong> published = new ConcurrentHashMap<>();
+  private final AtomicLong publishedCount = new AtomicLong();
+  private final AtomicLong deliveredCount = new AtomicLong();
+
+  private volatile Optional<Consumed> consumed = Optional.empty();
+  private volatile boolean hasForgottenTopics;
   private volatile ClientIdentity identity;
   private volatile ClientAuth auth = ClientAuth.NONE;
   private volatile SessionPhase phase = SessionPhase.CONNECTED;
   private volatile Transport transport = Transport.PLAIN;
+
+  /** The channel that a client consumes. */
+  public record Consumed(TopicName topic, ChannelName channel) {}
 
   public ClientStats(String remoteAddress, ClientIdentity identity, Instant connectedAt) {
     this.remoteAddress = remoteAddress;
@@ -80,6 +90,35 @@ public final class ClientStats extends PartitionedCounts {
 
   public void published(TopicName topic, int messages) {
     published.computeIfAbsent(topic, name -> new AtomicLong()).addAndGet(messages);
+    publishedCount.addAndGet(messages);
+  }
+
+  /** The number of messages that the client has published, including rejected ones. */
+  public long publishedCount() {
+    return publishedCount.get();
+  }
+
+  /** Counts messages on the connection's node; the channel counts them on its own. */
+  public void delivered(int messages) {
+    deliveredCount.addAndGet(messages);
+  }
+
+  public long deliveredCount() {
+    return deliveredCount.get();
+  }
+
+  /** The channel that the client has subscribed to or, over HTTP, has polled last. */
+  public Optional<Consumed> consumed() {
+    return consumed;
+  }
+
+  public void consumes(TopicName topic, ChannelName channel) {
+    consumed = Optional.of(new Consumed(topic, channel));
+  }
+
+  /** Whether the client may have published to more topics than {@link #published()} has. */
+  public boolean hasForgottenTopics() {
+    return hasForgottenTopics;
   }
 
   /** The number of topics in {@link #published()}. */
@@ -89,6 +128,7 @@ public final class ClientStats extends PartitionedCounts {
 
   /** Resets the publish counts to free their memory. */
   public void forgetPublished() {
+    hasForgottenTopics = true;
     published.clear();
   }
 

@@ -15,8 +15,10 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableSet;
 import java.util.Random;
 import java.util.SplittableRandom;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -41,6 +43,7 @@ class ChannelLedgerModelTest {
   private Scan scan; // in progress
   private List<Long> fetched;
   private List<Long> toDeadLetter; // taken from the ledger
+  private final NavigableSet<Long> finishedByConsumers = new TreeSet<>(); // since the last crash
   private long consumersSeen;
   private boolean sampling;
   private boolean newAreStuck; // at the last offer, new messages could not use the capacity
@@ -104,6 +107,7 @@ class ChannelLedgerModelTest {
 
   private void open() {
     ledger = new ChannelLedger(limits, cursor.state(), random);
+    finishedByConsumers.clear();
     flushing = null;
     scan = null;
     fetched = new ArrayList<>();
@@ -261,7 +265,11 @@ class ChannelLedgerModelTest {
         .append(" by ")
         .append(consumer);
     if (dice < 70) {
-      assertThat(ledger.finish(consumer, offset)).isEqualTo(model.finish(consumer, offset));
+      boolean isFinished = model.finish(consumer, offset);
+      assertThat(ledger.finish(consumer, offset)).isEqualTo(isFinished);
+      if (isFinished) {
+        finishedByConsumers.add(offset);
+      }
     } else if (dice < 90) {
       long delay = dice < 78 ? 0 : random.nextLong(dice < 88 ? 5_000 : 1_000_000);
       int attemptsMax = random.nextInt(10) == 0 ? 1 + random.nextInt(5) : Integer.MAX_VALUE;
@@ -408,7 +416,9 @@ class ChannelLedgerModelTest {
       }
       if (random.nextInt(10) == 0) {
         step.append(" drop ").append(offset);
-        assertThat(ledger.drop(offset)).as("%d is dropped", offset).isEqualTo(model.drop(offset));
+        assertThat(ledger.drop(offset, Outcomes.Outcome.REDRIVEN, 0))
+            .as("%d is dropped", offset)
+            .isEqualTo(model.drop(offset));
         continue;
       }
       step.append(" cancel ").append(offset);
@@ -585,6 +595,7 @@ class ChannelLedgerModelTest {
       crash();
     } else {
       ledger.seek(seek);
+      finishedByConsumers.tailSet(offset, true).clear();
       if (!model.remembered.counts().equals(model.storedCounts())) {
         assertThat(ledger.hasChanges()).as("what retired is to be stored").isTrue();
       } else if (!seek.isRewind()
@@ -649,9 +660,26 @@ class ChannelLedgerModelTest {
   /** Checks the state of one message at each step, and of all messages occasionally. */
   private void checkStates(int step) {
     ViewCheck check = new ViewCheck(ledger, model);
-    check.message(random.nextLong(model.tail() + 2));
+    long offset = random.nextLong(model.tail() + 2);
+    check.message(offset);
+    checkEnding(offset);
+    checkEnding(Math.max(0, model.read - 1 - step % 100));
     if (step % 1000 == 0) {
       check.everything(cursor.state(), flushing == null && !ledger.hasChanges());
+    }
+  }
+
+  /** The outcome may be unknown, but must not be wrong about whether there was a FIN. */
+  private void checkEnding(long offset) {
+    LedgerView view = ledger.view();
+    if (view.at(offset).place() == LedgerView.MessageState.Place.FINISHED
+        && !model.unfinished.containsKey(offset)) {
+      Outcomes.Outcome outcome = view.ending(offset).outcome();
+      if (outcome != Outcomes.Outcome.ENDED) {
+        assertThat(outcome == Outcomes.Outcome.FINISHED)
+            .as("%d is %s", offset, outcome)
+            .isEqualTo(finishedByConsumers.contains(offset));
+      }
     }
   }
 

@@ -415,7 +415,7 @@ final class KeyedChannel {
     long offset = ledger.ackFloor() + random.nextInt(100);
     if (offset < log.size()
         && (random.nextBoolean()
-            ? ledger.drop(offset)
+            ? ledger.drop(offset, Outcomes.Outcome.REDRIVEN, 0)
             : ledger.cancel(offset, at(offset).due, now))) {
       at(offset).isDiscarded = true;
     }

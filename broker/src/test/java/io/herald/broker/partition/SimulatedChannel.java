@@ -6,6 +6,7 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.MemoryPressure;
 import io.herald.broker.delivery.Order;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.ParkedMessages.Scan;
 import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.delivery.Proximity;
@@ -405,7 +406,7 @@ final class SimulatedChannel {
   /** Drops a waiting or unread message. */
   private void drop() {
     long offset = random.nextLong(log.tail() + 1);
-    if (offset < log.tail() && ledger.drop(offset)) {
+    if (offset < log.tail() && ledger.drop(offset, Outcome.REDRIVEN, 0)) {
       done.set((int) offset);
     }
   }

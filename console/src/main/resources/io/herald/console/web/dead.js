@@ -186,7 +186,7 @@ function parsed(message) {
 function ownFailure(page, message, letter) {
   const {topic, channel} = letter;
   const state = message.channels.find(each => each.channel === 'redrive')?.state;
-  const isGone = [undefined, 'finished', 'dead_lettered', 'expired', 'before_start'].includes(state);
+  const isGone = !UNFINISHED.includes(state);
   return failure(page, {topic, channel}, {...letter, dead_lettered_at: letter.at, node: message.node, dead_letter_id: message.id},
     isGone ? GONE : '', entry('Original', html`<a href=${`messages/${path(topic, letter.id)}`}>${letter.id}</a>`));
 }
@@ -203,6 +203,7 @@ function channelFailure(page, message, channel) {
   return failure(page, names, poll.letter, note, nothing);
 }
 
+const UNFINISHED = ['held', 'unread', 'waiting', 'waiting_for_key', 'blocked', 'fetching', 'in_flight', 'deferred', 'dead_lettering'];
 const GONE = 'The dead letter has been redriven or discarded.';
 
 /** @param note why it cannot be redriven; empty if it can */

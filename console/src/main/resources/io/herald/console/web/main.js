@@ -10,6 +10,7 @@ import * as channel from './channel.js';
 import * as message from './message.js';
 import * as nodes from './nodes.js';
 import * as node from './node.js';
+import * as connections from './connections.js';
 import * as audit from './audit.js';
 import * as counter from './counter.js';
 
@@ -25,6 +26,7 @@ const PAGES = [
   [/^messages\/([^/]+)\/([^/]+)$/, message],
   [/^nodes$/, nodes],
   [/^nodes\/([^/]+)$/, node],
+  [/^connections$/, connections],
   [/^audit$/, audit],
   [/^counter$/, counter]
 ];
@@ -183,7 +185,7 @@ function show() {
     <header class="top">
       <a class="name" href="">Herald</a>
       <nav aria-label="Pages">
-        ${[['topics', 'Topics'], ['nodes', 'Nodes'], ['audit', 'Audit'], ['counter', 'Counter']].map(([path, label]) =>
+        ${[['topics', 'Topics'], ['nodes', 'Nodes'], ['connections', 'Connections'], ['audit', 'Audit'], ['counter', 'Counter']].map(([path, label]) =>
           html`<a href=${path} aria-current=${page.path.split('/')[0] === path ? 'page' : nothing}>${label}</a>`)}
       </nav>
       <button class="find" @click=${find}>Press / to search</button>

@@ -10,8 +10,12 @@ export const STATES = {
   deferred: 'deferred', finished: 'finished', dead_lettered: 'dead-lettered',
   dead_lettering: 'being moved to the dead-letter topic', expired: 'expired before delivery', unread: 'not reached yet',
   held: 'held because the topic is paused', before_start: 'older than the channel',
-  waiting_for_key: 'waiting for an earlier message with the same key', blocked: 'failed and blocking its key'
+  waiting_for_key: 'waiting for an earlier message with the same key', blocked: 'failed and blocking its key',
+  gave_up: 'probably discarded by the client', ended: 'ended, outcome unknown', canceled: 'canceled', redriven: 'redriven',
+  filtered: 'filtered out', emptied: 'emptied', skipped: 'skipped', dropped: 'dropped', lost: 'lost'
 };
+/** The states of a message that has failed, or was discarded unprocessed. */
+const FAILED = ['dead_lettered', 'expired', 'blocked', 'gave_up', 'emptied', 'skipped', 'dropped', 'lost'];
 const GOOD = /finish/;
 const BAD = /time|requeue|dead|expire|block/;
 
@@ -29,10 +33,13 @@ export function draw(page, data) {
     <dl class="facts">
       ${entry('Topic', html`<a href=${`topics/${path(topic)}`}>${topic}</a>`)}
       ${entry('Partition', data.partition)} ${entry('Offset', data.offset)} ${entry('Size', `${data.size} B`)}
+      ${data.publisher_client_id ? entry('Client ID', data.publisher_client_id) : nothing}
+      ${data.publisher_identity ? entry('Identity', data.publisher_identity) : nothing}
       ${data.key ? entry('Key', data.key) : nothing}
       ${traceId ? entry('Trace ID', traceId) : nothing}
     </dl>
     ${failures(page, data)}
+    ${data.dead_letter ? html`<p>${copy(data.dead_letter)}</p>` : nothing}
     <ol class="timeline">
       ${event({at: data.published_at, good: true, text: data.only_for ? `Redriven to ${data.only_for}` : data.published_by === 'unknown' ? 'Published' : `Published by ${data.published_by}`}, published)}
       ${data.channels.filter(channel => channel.state !== 'other_channel').flatMap(channel => steps(topic, channel)).sort((a, b) => when(a) - when(b)).map(step => event(step, published))}
@@ -63,21 +70,32 @@ function steps(topic, channel) {
   const link = html`<a href=${`topics/${path(topic, channel.channel)}${tab}`}>${channel.channel}</a>`;
   const events = (channel.timeline || []).map(each => ({
     at: each.at,
-    good: GOOD.test(each.event),
+    good: GOOD.test(each.event) && channel.state === 'finished',
     bad: BAD.test(each.event),
     text: html`${link}: ${each.event.replaceAll('_', ' ')}${each.client_id ? ` (${each.client_id} at ${each.remote_address})` : ''}${each.attempts > 1 ? `, attempt ${each.attempts}` : ''}`
   }));
-  const isInTimeline = events.length && (channel.state === 'finished' || channel.timeline.at(-1).event === 'dead_lettered' && channel.state === 'dead_lettered');
+  const isInTimeline = channel.state === 'finished' && channel.timeline?.at(-1)?.event === 'finished';
   if (!isInTimeline) {
     events.push({
-      at: channel.since || (channel.finished_at !== 'unknown' && channel.finished_at) || undefined,
+      at: channel.since || channel.ended_at || (channel.finished_at !== 'unknown' && channel.finished_at) || undefined,
       good: channel.state === 'finished',
-      bad: ['dead_lettered', 'expired', 'blocked'].includes(channel.state),
-      text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${new Date(channel.deferred_until).toLocaleString()}` : ''}`
+      bad: FAILED.includes(channel.state),
+      text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${new Date(channel.deferred_until).toLocaleString()}` : ''}${details(channel)}`
     });
   }
   return events;
 }
+
+const messageLink = (topic, id) => html`<a href=${`messages/${path(topic, id)}`}>${id}</a>`;
+
+const details = ({reason, note, dead_letter: letter}) => html`
+  ${reason ? html`<div>Reason: ${reason}</div>` : nothing}
+  ${note ? html`<div class="soft">${note}</div>` : nothing}
+  ${letter ? html`<div>Its dead letter is ${messageLink(letter.topic, letter.id)}. ${copy(letter)}</div>` : nothing}`;
+
+/** Whether a dead letter was redriven, with a link to its copy. */
+const copy = ({redriven_as: id, original_topic: topic, state = 'ended'}) => id ? html`It was redriven as ${messageLink(topic, id)}.`
+  : {redriven: 'It was redriven, but its copy was not found.', ended: 'It may have been redriven, but no copy was found.'}[state] ?? 'It has not been redriven.';
 
 function event(step, published) {
   const since = step.at ? new Date(step.at).getTime() - published : undefined;

@@ -171,7 +171,8 @@ function publishers(page, data) {
         <td class="n wide">${time(client.connect_ts * 1000)}</td></tr>`)}</tbody></table></div>`
       : html`<p class="soft">No connected client has published to this topic.</p>`}
     ${rest.length ? html`<p>Of the newest messages, ${rest.map(([host, n]) => `${count(n)} came from ${host}`).join(', ')},
-      over HTTP or from a client that has since disconnected.</p>` : nothing}`;
+      over HTTP or from a client that has since disconnected.</p>` : nothing}
+    <p><a href=${`connections?${query({topic: page.names[0]})}`}>All connections of this topic</a></p>`;
 }
 
 /** The publishers with the highest rates, and what the topic's publish limit has done. */

@@ -7,15 +7,18 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.ChannelTrace.State;
 import io.herald.broker.inspect.ChannelTrace.TraceEvent;
 import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.redrive.DeadLetterTrail.Trail;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.ReasonShape;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.Excerpt;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -33,6 +36,8 @@ import java.util.Optional;
  * @param id the ID, as clients print it
  * @param timestamp when the broker stored it, in nanoseconds since 1970
  * @param publishedBy the address that sent it, or {@value #UNKNOWN}
+ * @param publisherClientId the publisher's client ID, if it sent one
+ * @param publisherIdentity the name under which the publisher authenticated, if it did
  * @param onlyFor the only channel that receives it; absent = all channels
  * @param scheduledFor the due time of a deferred message; otherwise absent
  * @param key the partition key; null if the publisher specified none
@@ -51,6 +56,8 @@ public record MessageResponse(
     Instant publishedAt,
     long timestamp,
     String publishedBy,
+    @JsonInclude(NON_ABSENT) Optional<String> publisherClientId,
+    @JsonInclude(NON_ABSENT) Optional<String> publisherIdentity,
     @JsonInclude(NON_ABSENT) Optional<ChannelName> onlyFor,
     @JsonInclude(NON_ABSENT) Optional<Instant> scheduledFor,
     @JsonInclude(NON_NULL) @JsonSerialize(using = HeraldJson.Payload.class) String key,
@@ -62,6 +69,7 @@ public record MessageResponse(
     boolean bodyTruncated,
     @JsonInclude(NON_ABSENT) Optional<Excerpt> match) {
   private static final String UNKNOWN = "unknown";
+  private static final String DEAD_LETTERED = "dead_lettered";
   private static final int CONTINUATION_BYTES_MAX = 3;
 
   /** Treats a missing {@code headers} field as no headers. */
@@ -81,6 +89,8 @@ public record MessageResponse(
         message.publishedAt(),
         message.timestampNanos(),
         message.publishedBy().isEmpty() ? UNKNOWN : message.publishedBy(),
+        message.publisherClientId(),
+        message.publisherIdentity(),
         message.audience(),
         Optional.of(message.dueMillis()).filter(due -> due > 0).map(Instant::ofEpochMilli),
         message.key().isEmpty() ? null : message.key(),
@@ -140,7 +150,7 @@ public record MessageResponse(
   /** A message of one channel. */
   public record InChannel(
       @JsonUnwrapped MessageResponse message,
-      @JsonUnwrapped Place place,
+      @JsonUnwrapped MessageState place,
       @JsonUnwrapped Failure failure) {}
 
   /**
@@ -158,7 +168,7 @@ public record MessageResponse(
   public static InChannel of(DeadLetter letter, long letterId, StoredMessage message) {
     return new InChannel(
         of(message),
-        new Place(State.DEAD_LETTERED, letter.attempts(), null, null, null),
+        new MessageState(DEAD_LETTERED, letter.attempts(), null, null, null),
         new Failure(
             letter.reason(),
             ReasonShape.of(letter.reason()),
@@ -167,13 +177,56 @@ public record MessageResponse(
   }
 
   /**
+   * A dead letter, as a trace shows it.
+   *
+   * @param topic the dead-letter topic
+   * @param id its ID there
+   * @param state its state in that topic's channel {@code redrive}; absent without that channel
+   * @param redrivenAs the ID of its copy in the original topic, if it was found
+   */
+  @JsonInclude(NON_NULL)
+  public record TracedDeadLetter(
+      TopicName topic,
+      String id,
+      String originalTopic,
+      String originalChannel,
+      String originalId,
+      int attempts,
+      String reason,
+      Instant at,
+      String state,
+      String redrivenAs) {
+    public static TracedDeadLetter of(Trail trail) {
+      DeadLetter letter = trail.letter();
+      return new TracedDeadLetter(
+          trail.topic(),
+          MessageId.toString(trail.id()),
+          letter.topic(),
+          letter.channel(),
+          MessageId.toString(letter.id()),
+          letter.attempts(),
+          letter.reason(),
+          letter.at(),
+          trail.copyId().isPresent() ? Outcome.REDRIVEN.word() : trail.state().orElse(null),
+          trail.copyId().map(id -> MessageId.toString(id)).orElse(null));
+    }
+  }
+
+  /**
    * Where a message is in one of its topic's channels.
    *
+   * @param endedAt when it was canceled, redriven, dead-lettered, or discarded by a client
+   * @param reason why it is blocked or dead-lettered
+   * @param note what the state means, if the message was not processed or that is unknown
    * @param timeline what has happened to it, if it is traced
    */
   public record ChannelPlace(
       ChannelName channel,
-      @JsonUnwrapped Place place,
+      @JsonUnwrapped MessageState place,
+      @JsonInclude(NON_NULL) Instant endedAt,
+      @JsonInclude(NON_NULL) String reason,
+      @JsonInclude(NON_NULL) String note,
+      @JsonInclude(NON_NULL) TracedDeadLetter deadLetter,
       @JsonInclude(NON_EMPTY) List<TimelineEvent> timeline) {
     /** Treats a missing timeline as empty, because the JSON omits empty timelines. */
     public ChannelPlace {
@@ -181,17 +234,108 @@ public record MessageResponse(
     }
 
     public static ChannelPlace of(ChannelTrace trace) {
+      boolean hasEndTime = trace.state() == State.FINISHED && trace.sinceMillis() > 0;
       return new ChannelPlace(
           trace.channel(),
-          Place.of(trace),
+          MessageState.of(trace),
+          hasEndTime ? Instant.ofEpochMilli(trace.sinceMillis()) : null,
+          trace.reason().orElse(null),
+          explain(trace.word()),
+          null,
           trace.timeline().stream().map(TimelineEvent::of).toList());
+    }
+
+    private static String explain(String state) {
+      return switch (state) {
+        case "gave_up" ->
+            "The client finished it at its sixth attempt, and has probably discarded it unprocessed.";
+        case "canceled" -> "It was canceled while it was deferred.";
+        case "filtered" -> "No consumer's filter or sample rate selected it.";
+        case "emptied" -> "It was discarded unfinished when the channel was emptied.";
+        case "skipped" -> "It was discarded unfinished by a seek or by the skip setting.";
+        case "dropped" -> "It was discarded unfinished, because the topic was full or was emptied.";
+        case "lost" -> "It was discarded unfinished, because it could not be read from the log.";
+        case "expired" -> "It exceeded the topic's ttl before a consumer finished it.";
+        case "ended" ->
+            "It will not be delivered again, but the node no longer knows whether a consumer finished it or it was discarded.";
+        default -> null;
+      };
+    }
+
+    /** Whether the message is known to be dead-lettered. */
+    public boolean hasDeadLetter() {
+      return place.state().equals(DEAD_LETTERED);
+    }
+
+    /** Adds the message's dead letter. */
+    public ChannelPlace with(TracedDeadLetter found) {
+      MessageState dead = new MessageState(DEAD_LETTERED, found.attempts(), null, null, null);
+      return new ChannelPlace(channel, dead, found.at(), found.reason(), null, found, timeline);
+    }
+
+    /** Says why the dead letter is not shown, if there is known to be one. */
+    public ChannelPlace withoutDeadLetter(String why) {
+      String text = "Its reason and attempts are in its dead letter, but " + why + ".";
+      return hasDeadLetter()
+          ? new ChannelPlace(channel, place, endedAt, reason, text, null, timeline)
+          : this;
     }
   }
 
   /**
    * Where a message is in a channel; fields that do not apply to its state are absent.
    *
+   * @param state see {@link ChannelTrace#word}
    * @param attempts the number of deliveries
+   */
+  public record MessageState(
+      String state,
+      @JsonInclude(NON_NULL) Integer attempts,
+      @JsonInclude(NON_NULL) Instant deferredUntil,
+      @JsonUnwrapped Holder holder,
+      @JsonUnwrapped Finish finish) {
+    public static MessageState of(ChannelTrace trace) {
+      String state = trace.word();
+      Integer attempts = trace.attempts();
+      Instant until = Instant.ofEpochMilli(trace.untilMillis());
+      return switch (trace.state()) {
+        case WAITING, WAITING_FOR_KEY, BLOCKED, FETCHING, DEAD_LETTERING ->
+            new MessageState(state, attempts, null, null, null);
+        case DEFERRED -> new MessageState(state, attempts, until, null, null);
+        case IN_FLIGHT -> new MessageState(state, attempts, null, Holder.of(trace, until), null);
+        case FINISHED -> ended(trace);
+          // only the state is recorded, or nothing has happened to it here
+        case DEAD_LETTERED, EXPIRED, UNREAD, HELD, BEFORE_START, OTHER_CHANNEL ->
+            new MessageState(state, null, null, null, null);
+      };
+    }
+
+    /** Adds when and by whom a message was finished, which is recorded only for traced messages. */
+    private static MessageState ended(ChannelTrace trace) {
+      String state = trace.word();
+      boolean isFinished = state.equals(Outcome.FINISHED.word());
+      boolean mayHaveFin =
+          isFinished || state.equals(Outcome.GAVE_UP.word()) || state.equals(Outcome.ENDED.word());
+      List<TraceEvent> events = trace.timeline();
+      TraceEvent last = events.isEmpty() ? null : events.get(events.size() - 1);
+      if (mayHaveFin && last != null && last.isFinish()) {
+        String at = Instant.ofEpochMilli(last.atMillis()).toString();
+        return new MessageState(
+            state,
+            last.attempts(),
+            null,
+            null,
+            new Finish(at, last.clientId() + " at " + last.remoteAddress()));
+      }
+      Integer attempts = trace.attempts() == 0 ? null : trace.attempts();
+      return new MessageState(
+          state, attempts, null, null, isFinished ? new Finish(UNKNOWN, UNKNOWN) : null);
+    }
+  }
+
+  /**
+   * Where the message that holds a key is. Consoles read this from other nodes, so it keeps to the
+   * states that every release knows.
    */
   public record Place(
       State state,
@@ -200,40 +344,8 @@ public record MessageResponse(
       @JsonUnwrapped Holder holder,
       @JsonUnwrapped Finish finish) {
     public static Place of(ChannelTrace trace) {
-      State state = trace.state();
-      Integer attempts = trace.attempts();
-      Instant until = Instant.ofEpochMilli(trace.untilMillis());
-      return switch (state) {
-        case WAITING, WAITING_FOR_KEY, BLOCKED, FETCHING, DEAD_LETTERING ->
-            new Place(state, attempts, null, null, null);
-        case DEFERRED -> new Place(state, attempts, until, null, null);
-        case IN_FLIGHT -> new Place(state, attempts, null, Holder.of(trace, until), null);
-        case FINISHED -> finished(trace);
-          // only the state is recorded, or nothing has happened to it here
-        case DEAD_LETTERED, EXPIRED, UNREAD, HELD, BEFORE_START, OTHER_CHANNEL ->
-            new Place(state, null, null, null, null);
-      };
-    }
-
-    /**
-     * Returns when and by whom a message was finished, which is recorded only for traced messages.
-     */
-    private static Place finished(ChannelTrace trace) {
-      Integer attempts = trace.attempts() == 0 ? null : trace.attempts();
-      TraceEvent last = null;
-      for (TraceEvent event : trace.timeline()) {
-        last = event.isFinish() ? event : last;
-      }
-      return last == null
-          ? new Place(State.FINISHED, attempts, null, null, new Finish(UNKNOWN, UNKNOWN))
-          : new Place(
-              State.FINISHED,
-              last.attempts(),
-              null,
-              null,
-              new Finish(
-                  Instant.ofEpochMilli(last.atMillis()).toString(),
-                  last.clientId() + " at " + last.remoteAddress()));
+      MessageState at = MessageState.of(trace);
+      return new Place(trace.state(), at.attempts(), at.deferredUntil(), at.holder(), at.finish());
     }
   }
 

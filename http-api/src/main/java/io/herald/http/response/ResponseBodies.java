@@ -133,9 +133,16 @@ public final class ResponseBodies {
     }
   }
 
-  /** {@code GET /message/trace}. */
+  /**
+   * {@code GET /message/trace}.
+   *
+   * @param deadLetter present if the message itself is a dead letter
+   */
   public record Trace(
-      TopicName topic, @JsonUnwrapped MessageResponse message, List<ChannelPlace> channels) {}
+      TopicName topic,
+      @JsonUnwrapped MessageResponse message,
+      @JsonInclude(NON_NULL) MessageResponse.TracedDeadLetter deadLetter,
+      List<ChannelPlace> channels) {}
 
   /**
    * {@code GET /channel/peek}.

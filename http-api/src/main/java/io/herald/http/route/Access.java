@@ -35,6 +35,8 @@ public enum Access {
   CONSUME(Role.CONSUME, true, false),
   /** Changing the query's topic. */
   ADMIN_TOPIC(Role.ADMIN, true, false),
+  /** A change for which the route itself checks the topics, because the query names none. */
+  ADMIN_ANY(Role.ADMIN, false, false),
   /** Changing the node, or inspecting its process. */
   ADMIN_NODE(Role.ADMIN, false, true);
 
@@ -66,7 +68,7 @@ public enum Access {
   /** Whether cross-site browser requests may use the route. */
   boolean allowsCrossSite() {
     return switch (this) {
-      case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_NODE -> false;
+      case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, PUBLISH -> true;
       case READ_ANY, READ_TOPIC, READ_OWN_TOPICS, READ_NODE -> true;
     };

@@ -5,6 +5,7 @@ import akka.actor.Cancellable;
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntity;
+import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.RemoteAddress;
@@ -15,16 +16,22 @@ import akka.util.ByteString;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
+import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.stats.ClientIdentity;
+import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Endpoint;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
+import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.QueryTime;
 import io.herald.lookup.tcp.SocketName;
+import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.otlp.OtlpEncoding;
@@ -208,6 +215,30 @@ public final class Exchange {
   /** What the sender may learn about a problem of the whole node. */
   public String disclosed(String problem) {
     return isRestricted ? Secrets.HIDDEN_REASON : problem;
+  }
+
+  /** The statistics of the client, for a request that publishes or consumes. */
+  public HttpClientStats client(BrokerStats node) {
+    return request
+        .getAttribute(HttpConnection.OF_REQUEST)
+        .map(connection -> connection.client(node))
+        .orElseGet(
+            () ->
+                new HttpClientStats(
+                    new ClientStats(
+                        remoteAddress(), ClientIdentity.unknown(peer()), NodeClock.instant())))
+        .identified(
+            caller().map(Caller::name).orElse(""),
+            request.getHeader("user-agent").map(HttpHeader::value).orElse(""));
+  }
+
+  /**
+   * What is stored about the publisher of this request's messages.
+   *
+   * @param clientId the name that the messages give their publisher; may be empty
+   */
+  public PublishMetadata publisher(String clientId) {
+    return PublishMetadata.of(remoteAddress(), clientId, caller().map(Caller::name).orElse(""));
   }
 
   /** Adds a remark to the request's line in the audit log. */

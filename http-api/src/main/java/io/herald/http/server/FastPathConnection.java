@@ -196,6 +196,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     newBytes = connection.bodyRateMin();
     TopicName topic = run.topic();
     FramedMessages messages = run.layOut(unread, metadata);
+    connection.client(fastPath.broker().stats()).published(topic, messages.count());
     unread.skipBytes(run.bytes());
     if (!unread.isReadable()) {
       forgetUnread(); // an idle connection holds no buffer

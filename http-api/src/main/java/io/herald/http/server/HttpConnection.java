@@ -6,11 +6,17 @@ import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.request.Cancellation;
+import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.stats.ClientConnection;
+import io.herald.broker.stats.ClientIdentity;
+import io.herald.broker.stats.ClientStats;
+import io.herald.broker.stats.Transport;
 import io.herald.broker.tls.HandshakeFailure;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.http.response.HttpError;
 import io.herald.lookup.tcp.SocketName;
 import io.netty.buffer.Unpooled;
@@ -18,11 +24,15 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
+import javax.net.ssl.SSLSession;
 
 /**
  * An open connection, independent of the code that serves it. Thread-safe.
@@ -75,6 +85,7 @@ public final class HttpConnection {
   private Runnable stopping; // null until something serves the connection
   private final RequestWatch watch;
   private boolean isStopping;
+  private HttpClientStats client; // null until it publishes or consumes
   private volatile boolean hasAsked;
 
   /** Whether a request is awaiting its response. */
@@ -116,6 +127,28 @@ public final class HttpConnection {
   /** Whether either side has closed the connection. */
   public boolean isClosed() {
     return ended.isDone();
+  }
+
+  /** The statistics of the client. The first call adds it to the node's list of connections. */
+  public synchronized HttpClientStats client(BrokerStats node) {
+    if (client == null) {
+      ClientStats stats =
+          new ClientStats(
+              SocketName.of(peer),
+              ClientIdentity.unknown(NetUtil.toAddressString(peer.getAddress())),
+              NodeClock.instant().minus(age()));
+      SslHandler tls = socket.pipeline().get(SslHandler.class);
+      if (tls != null) {
+        SSLSession session = tls.engine().getSession();
+        stats.transport(
+            Transport.PLAIN.secured(session.getProtocol(), session.getCipherSuite(), ""));
+      }
+      long id = ThreadLocalRandom.current().nextLong(Long.MAX_VALUE);
+      node.add(new ClientConnection(id, ClientConnection.Protocol.HTTP, stats, this::abort));
+      var unused = ended.thenRun(() -> node.remove(id));
+      client = new HttpClientStats(stats);
+    }
+    return client;
   }
 
   RequestWatch watch() {

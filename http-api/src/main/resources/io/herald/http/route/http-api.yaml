@@ -330,6 +330,28 @@ nsqd:
     query: *topic
     returns: TopicPublishers
     errors: *noTopic
+  GET /connections:
+    id: listConnections
+    tag: Connections
+    role: read
+    cluster: true
+    summary: List the connections of publishers and consumers
+    description: Covers this node's TCP connections, and its open HTTP connections that have published or consumed. A caller that is limited to some topics sees those that use any of them.
+    query:
+      topic?: TopicName Only connections that use this topic.
+      contains?: string Only connections with this text in their client ID, identity, hostname, address or user agent, ignoring case.
+      limit?: 1..1000=100 The maximum number of connections.
+    returns: ConnectionList
+  POST /connection/close:
+    id: closeConnection
+    tag: Connections
+    role: admin
+    cluster: true
+    summary: Close a connection
+    description: Its messages in flight are delivered again. A caller that is limited to some topics may close only a connection that uses no others.
+    query: {id: string The ID from `/connections`.}
+    returns: Connection
+    errors: {404: CONNECTION_NOT_FOUND}
   GET /topic/config:
     id: getTopicSettings
     tag: Topics
@@ -996,6 +1018,8 @@ schemas:
     fields:
       offset: int64
       published_by: string The publisher's address, or `unknown`.
+      publisher_client_id?: string The publisher's client ID, or the service name of an OTLP record.
+      publisher_identity?: string The name under which the publisher authenticated.
       only_for?: ChannelName The only channel that receives the message.
       scheduled_for?: time When a deferred publish is due.
       size: integer The size of the whole body in bytes.
@@ -1008,7 +1032,7 @@ schemas:
       after: string About 200 bytes; ends with an ellipsis if the body continues.
   MessageState:
     fields:
-      state: enum(before_start,held,unread,waiting,waiting_for_key,blocked,fetching,in_flight,deferred,other_channel,dead_lettering,finished,dead_lettered,expired)
+      state: enum(before_start,held,unread,waiting,waiting_for_key,blocked,fetching,in_flight,deferred,other_channel,dead_lettering,finished,dead_lettered,expired,gave_up,canceled,redriven,filtered,emptied,skipped,dropped,lost,ended) Only `finished` means that a consumer finished it; `ended` means that the outcome is unknown.
       attempts?: integer The number of deliveries.
       deferred_until?: time
       client_id?: string The client that has the message in flight.
@@ -1039,12 +1063,57 @@ schemas:
     extends: [StoredMessage]
     fields:
       topic: TopicName
+      dead_letter?: TracedDeadLetter Present if the message itself is a dead letter.
       channels: MessageInChannel[]
   MessageInChannel:
     extends: [MessageState]
     fields:
       channel: ChannelName
+      ended_at?: time When it was canceled, redriven, dead-lettered, or discarded by a client.
+      reason?: string Why it is blocked or dead-lettered.
+      note?: string What the state means, if the message was not processed or that is unknown.
+      dead_letter?: TracedDeadLetter
       timeline?: TimelineEvent[] Present if the message is traced.
+  TracedDeadLetter:
+    fields:
+      topic: TopicName The dead-letter topic.
+      id: MessageId Its ID in that topic.
+      original_topic: TopicName
+      original_channel: ChannelName
+      original_id: MessageId
+      attempts: integer
+      reason: string Why the message last failed.
+      at: time
+      state?: string Its state in the channel `redrive`, such as `unread` or `redriven`.
+      redriven_as?: MessageId The ID of its copy in the original topic, if it was found.
+  ConnectionList:
+    fields:
+      total: integer The number of matching connections, regardless of the limit.
+      connections: Connection[] The busiest first.
+  Connection:
+    fields:
+      id: string 16 hex digits; unique across the cluster.
+      protocol: enum(tcp,http)
+      client_id: string The ID from IDENTIFY, or else the IP address.
+      hostname?: string
+      user_agent?: string
+      identity?: string The name under which the client has authenticated.
+      remote_address: string
+      connected_at: time
+      tls: boolean
+      tls_version?: string
+      tls_cipher_suite?: string
+      publishes_to: TopicName[] Up to 10 topics that it has published to.
+      has_more_topics: boolean Whether it uses topics that are not shown.
+      topic?: TopicName The topic that it consumes.
+      channel?: ChannelName The channel that it consumes.
+      traffic?: ConnectionTraffic Absent if it includes topics that the caller may not read.
+  ConnectionTraffic:
+    fields:
+      published: int64 Messages that the client has sent, whether or not they were stored.
+      delivered: int64 Messages that were sent to the client.
+      published_per_second: number The average of the last 10 to 20 seconds.
+      delivered_per_second: number The average of the last 10 to 20 seconds.
   TimelineEvent:
     fields:
       at: time

@@ -32,7 +32,7 @@ class HeraldJsonTest {
             "me",
             "shop",
             "10.0.0.7:1",
-            1_795_702_432_129L,
+            state == State.FINISHED ? 0 : 1_795_702_432_129L,
             1_795_702_492_129L,
             timeline));
   }
@@ -72,6 +72,7 @@ class HeraldJsonTest {
         new Trace(
             new TopicName("orders"),
             MessageResponse.of(message),
+            null,
             List.of(
                 in("a", State.UNREAD, List.of()),
                 in("b", State.IN_FLIGHT, List.of()),
@@ -91,8 +92,8 @@ class HeraldJsonTest {
             "deadline":"2026-11-26T14:14:52.129Z"},\
             {"channel":"c","state":"deferred","attempts":2,\
             "deferred_until":"2026-11-26T14:14:52.129Z"},\
-            {"channel":"d","state":"finished","attempts":2,\
-            "finished_at":"unknown","finished_by":"unknown"},\
+            {"channel":"d","state":"ended","attempts":2,"note":"It will not be delivered again, \
+            but the node no longer knows whether a consumer finished it or it was discarded."},\
             {"channel":"e","state":"finished","attempts":2,\
             "finished_at":"2026-11-26T14:13:52.200Z","finished_by":"me at 10.0.0.7:1",\
             "timeline":[{"at":"2026-11-26T14:13:52.200Z","event":"finished","attempts":2,\

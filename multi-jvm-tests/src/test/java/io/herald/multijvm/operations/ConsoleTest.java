@@ -205,6 +205,22 @@ class ConsoleTest {
   }
 
   @Test
+  void aPublisherIsFoundAndItsConnectionIsClosed() throws Exception {
+    String topic = topic();
+    try (NsqConnection client = BROKER.connect()) {
+      client.identify("{\"client_id\":\"shop-7\"}");
+      client.pub(topic, "order");
+      Page page = open("topics/" + topic + "?tab=publishers");
+      link(page, "All connections of this topic").click();
+      assertThat(page.locator("h1")).containsText("Connections of " + topic);
+      assertThat(page.locator("tbody tr")).containsText("shop-7");
+      button(page, "Close").click();
+      button(page, "Close the connection").click();
+      assertThat(page.getByText("No connections.")).isVisible();
+    }
+  }
+
+  @Test
   void aReplayIsPreviewedAndThenRun() throws Exception {
     String topic = finished(5);
 
@@ -393,7 +409,9 @@ class ConsoleTest {
       assertThat(facts).containsText(new String[] {"too late", "1", ids.get(1)});
       button(page, "Redrive to ch").click();
       assertThat(page.getByText("has been redriven or discarded")).isVisible();
-      assertThat(client.delivery().text()).isEqualTo("letter 1");
+      ReceivedMessage copy = client.delivery();
+      assertThat(copy.text()).isEqualTo("letter 1");
+      assertThat(link(page, copy.id())).isVisible();
     }
   }
 

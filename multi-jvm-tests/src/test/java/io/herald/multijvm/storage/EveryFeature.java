@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.config.RuntimeSettings;
 import io.herald.multijvm.harness.ClusterConsumer;
 import io.herald.multijvm.harness.HttpProbe;
@@ -22,6 +23,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Uses every feature that leaves something in a store, and checks the result in a later build. The
@@ -49,6 +52,10 @@ final class EveryFeature {
   /** Which of these states a message has depends on how far the channel has read ahead. */
   private static final Set<String> QUEUED =
       Set.of("unread", "waiting", "waiting_for_key", "fetching");
+
+  /** These are all recorded as finished, because a restart forgets which one it was. */
+  private static final Set<String> ENDED =
+      Stream.of(Outcome.values()).map(Outcome::word).collect(Collectors.toSet());
 
   private static final String TOPIC_SETTINGS =
       "retention-age=100h&retention-bytes=2GiB&limit-bytes=1GiB&when-full=drop-oldest&ttl=90h"
@@ -320,7 +327,9 @@ final class EveryFeature {
       json.properties()
           .forEach(each -> flatten(path + "/" + each.getKey(), each.getValue(), fields));
     } else if (DURABLE.matcher(path).matches()) {
-      fields.put(path, QUEUED.contains(json.asText()) ? "queued" : json.asText().strip());
+      String value = json.asText().strip();
+      boolean hasEnded = path.endsWith("/state") && ENDED.contains(value);
+      fields.put(path, QUEUED.contains(value) ? "queued" : hasEnded ? "finished" : value);
     }
   }
 

@@ -84,6 +84,8 @@ abstract class SharedTopicScenario extends ClientScenario {
           JsonNode trace = http.get("/message/trace?topic=" + topic + "&id=" + id).json();
           assertThat(trace.path("published_by").asText())
               .isEqualTo(publishers.get(filter.startsWith("from") ? 1 : 0));
+          assertThat(trace.path("publisher_client_id").asText())
+              .isEqualTo(trace.path("body").asText() + "-shop");
         }
       }
     }
@@ -92,6 +94,7 @@ abstract class SharedTopicScenario extends ClientScenario {
   /** Returns the publisher's address. */
   private String publishToBothPartitions(BrokerProcess node, String body) throws Exception {
     try (NsqConnection publisher = NsqConnection.open(node.tcp())) {
+      publisher.identify("{\"client_id\":\"" + body + "-shop\"}");
       publisher.pub(topic + " key=a", body);
       publisher.pub(topic + " key=b", body);
       return "127.0.0.1:" + publisher.localAddress().getPort();

@@ -6,6 +6,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -145,6 +147,12 @@ public record DeadLetter(
     } catch (JsonProcessingException impossible) {
       throw new IllegalStateException(impossible);
     }
+  }
+
+  /** The text with which the dead letter of a message starts. */
+  public static String jsonPrefix(TopicName topic, ChannelName channel, long id) {
+    return "{\"topic\":\"%s\",\"channel\":\"%s\",\"id\":\"%s\""
+        .formatted(topic, channel, MessageId.toString(id));
   }
 
   private ObjectNode story() {

@@ -67,6 +67,16 @@ public record MessageBatch(
     return PublishMetadata.addressOf(metadata.publishers().of((int) (offset - baseOffset)));
   }
 
+  /** The client ID of a message's publisher, if it sent one. */
+  public Optional<String> publisherClientId(long offset) {
+    return PublishMetadata.clientIdOf(metadata.publishers().of((int) (offset - baseOffset)));
+  }
+
+  /** The name under which a message's publisher authenticated, if it did. */
+  public Optional<String> publisherIdentity(long offset) {
+    return PublishMetadata.identityOf(metadata.publishers().of((int) (offset - baseOffset)));
+  }
+
   /**
    * The client ID of a message's publisher or, if it sent none, its IP address; empty = unknown.
    * Unlike the address, it stays the same when the client reconnects.
@@ -369,6 +379,11 @@ public record MessageBatch(
 
       public boolean isEmpty() {
         return entries.isEmpty();
+      }
+
+      /** Whether the message at this offset was stored with this key. */
+      public boolean has(long offset, DedupKey key) {
+        return !isEmpty() && entries.contains(new Entry(offset, key));
       }
 
       DedupKeys from(long offset) {

@@ -3,6 +3,7 @@ package io.herald.protocol.message;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.text.Printable;
 import java.util.List;
 import java.util.Optional;
 
@@ -10,8 +11,9 @@ import java.util.Optional;
  * Metadata shared by the messages of one append. Only the headers and partition keys are per
  * message.
  *
- * @param publisher the client's address, such as {@code 10.0.0.7:53124}, and after a line break its
- *     client ID if it has one; empty = unknown
+ * @param publisher the client's address, such as {@code 10.0.0.7:53124}, then a tab and its
+ *     identity if it has authenticated, then a line break and its client ID if it has one; empty =
+ *     unknown
  * @param key the deduplication key, if any. A later publish with the same key is not stored
  * @param audience the only channel that gets the messages; empty = all channels
  * @param headers the messages' headers and partition keys, by zero-based index
@@ -27,9 +29,10 @@ public record PublishMetadata(
   public static final PublishMetadata UNKNOWN =
       new PublishMetadata("", Optional.empty(), Optional.empty(), Headers.NONE);
 
-  /** Longer client IDs are truncated, because every batch stores them. */
-  private static final int CLIENT_ID_BYTES_MAX = 128;
+  /** Longer client IDs and identities are truncated, because every batch stores them. */
+  private static final int NAME_BYTES_MAX = 128;
 
+  private static final char BEFORE_IDENTITY = '\t';
   private static final char BEFORE_CLIENT_ID = '\n';
 
   /** Metadata without a key for each message. */
@@ -38,20 +41,54 @@ public record PublishMetadata(
     this(publisher, key, audience, headers, List.of());
   }
 
-  /** Metadata with only the client's address and its ID from IDENTIFY, which may be empty. */
+  /** Metadata with only the address and the ID of a client that has not authenticated. */
   public static PublishMetadata of(String address, String clientId) {
-    if (clientId.isEmpty() || clientId.equals(nameOf(address))) {
-      return of(address);
-    }
-    byte[] bytes = clientId.getBytes(UTF_8); // so that the ID is the same once it has been stored
-    String stored = new String(bytes, 0, Math.min(bytes.length, CLIENT_ID_BYTES_MAX), UTF_8);
-    return of(address + BEFORE_CLIENT_ID + stored);
+    return of(address, clientId, "");
+  }
+
+  /**
+   * Metadata that only names the client.
+   *
+   * @param clientId its ID from IDENTIFY; may be empty
+   * @param identity the name under which it has authenticated; may be empty
+   */
+  public static PublishMetadata of(String address, String clientId, String identity) {
+    String host = nameOf(address);
+    String name = clientId.isEmpty() ? host : truncated(clientId);
+    String known = identity.isEmpty() ? "" : BEFORE_IDENTITY + truncated(Printable.of(identity));
+    // Without a client ID, the name ends at the last colon, also on older nodes.
+    boolean isNamed = !name.equals(host) || known.indexOf(':') >= 0;
+    return of(address + known + (isNamed ? BEFORE_CLIENT_ID + name : ""));
+  }
+
+  private static String truncated(String name) {
+    byte[] bytes = name.getBytes(UTF_8); // so that the name is the same once it has been stored
+    return new String(bytes, 0, Math.min(bytes.length, NAME_BYTES_MAX), UTF_8);
+  }
+
+  private static String withoutClientId(String publisher) {
+    int end = publisher.indexOf(BEFORE_CLIENT_ID);
+    return end < 0 ? publisher : publisher.substring(0, end);
   }
 
   /** The address in a {@link #publisher}. */
   static String addressOf(String publisher) {
-    int end = publisher.indexOf(BEFORE_CLIENT_ID);
-    return end < 0 ? publisher : publisher.substring(0, end);
+    String head = withoutClientId(publisher);
+    int end = head.indexOf(BEFORE_IDENTITY);
+    return end < 0 ? head : head.substring(0, end);
+  }
+
+  /** The authenticated identity in a {@link #publisher}. */
+  static Optional<String> identityOf(String publisher) {
+    String head = withoutClientId(publisher);
+    int start = head.indexOf(BEFORE_IDENTITY);
+    return start < 0 ? Optional.empty() : Optional.of(head.substring(start + 1));
+  }
+
+  /** The client ID in a {@link #publisher}, unless it is just the IP address. */
+  static Optional<String> clientIdOf(String publisher) {
+    return Optional.of(nameOf(publisher))
+        .filter(name -> !name.equals(nameOf(addressOf(publisher))));
   }
 
   /** The client ID in a {@link #publisher} or, if it has none, its IP address. */

@@ -1,0 +1,185 @@
+package io.herald.broker.redrive;
+
+import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.herald.broker.Broker;
+import io.herald.broker.delivery.Outcomes.Outcome;
+import io.herald.broker.inspect.ChannelTrace;
+import io.herald.broker.inspect.MessageFilter;
+import io.herald.broker.inspect.SearchMessages;
+import io.herald.broker.inspect.SearchMessages.SearchFound;
+import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.inspect.TraceMessage;
+import io.herald.broker.inspect.TraceMessage.MessageTrace;
+import io.herald.broker.redrive.ReadDeadLetters.DeadLettersRead;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.broker.seek.SeekTarget;
+import io.herald.config.ChannelSettings;
+import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.protocol.deadletter.DeadLetterTopic;
+import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+
+/**
+ * Follows a message to its dead letter, and a dead letter to its redriven copy. Nothing links them
+ * in that direction, so both steps are bounded searches: the dead letter names its message, and the
+ * copy has a deduplication key that is derived from the dead letter.
+ *
+ * @param executor parses the dead letters, which takes too long for an event loop
+ */
+public record DeadLetterTrail(Broker broker, Executor executor) {
+  private static final long SCAN_BYTES = 64 << 20;
+
+  /** How much earlier a search starts, because the time is from another node's clock. */
+  private static final Duration MARGIN = Duration.ofSeconds(2);
+
+  /**
+   * A dead letter and what became of it.
+   *
+   * @param topic the dead-letter topic
+   * @param id its ID in that topic
+   * @param state the {@link ChannelTrace#word} in the channel from which it is redriven; empty if
+   *     unknown
+   * @param copyId the ID of the redriven message, if it was found
+   */
+  public record Trail(
+      TopicName topic, long id, DeadLetter letter, Optional<String> state, Optional<Long> copyId) {}
+
+  /** Finds the dead letter of a message in the topic that its channel is now configured with. */
+  public CompletionStage<Optional<Trail>> ofMessage(
+      TopicName topic, ChannelName channel, StoredMessage message) {
+    return ask(topic, new ShowConfig(), ConfigShown.class)
+        .thenCompose(
+            shown -> {
+              ChannelSettings settings =
+                  ChannelSettings.of(shown.get(0).config().of(channel).byName());
+              TopicName dead = DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
+              MessageFilter filter =
+                  MessageFilter.containing(DeadLetter.jsonPrefix(topic, channel, message.id()));
+              Instant from = message.publishedAt();
+              // The newest comes first, because a replayed message can fail again.
+              return either(
+                      search(dead, PartitionRequest.ALL, filter, from, true),
+                      () -> search(dead, PartitionRequest.ALL, filter, from, false))
+                  .thenCompose(hit -> hit.isEmpty() ? nothing() : ofLetter(dead, hit.get().id()))
+                  .thenApply(
+                      found ->
+                          found.filter(
+                              trail ->
+                                  trail.letter().topic().equals(topic.value())
+                                      && trail.letter().channel().equals(channel.value())));
+            });
+  }
+
+  /** Reads a message of a dead-letter topic; empty if it is not a dead letter. */
+  public CompletionStage<Optional<Trail>> ofLetter(TopicName dead, long id) {
+    return ask(dead, new TraceMessage(id, Integer.MAX_VALUE), MessageTrace.class)
+        .thenCompose(
+            answers -> {
+              MessageTrace trace = answers.get(MessageId.partition(id));
+              Optional<DeadLetter> letter = trace.message().deadLetter();
+              if (letter.isEmpty()) {
+                return nothing();
+              }
+              Optional<ChannelTrace> kept =
+                  trace.channels().stream()
+                      .filter(each -> each.channel().equals(REDRIVE))
+                      .findAny();
+              CompletionStage<Optional<StoredMessage>> copy =
+                  kept.filter(DeadLetterTrail::mayBeRedriven).isEmpty()
+                      ? nothing()
+                      : copy(dead, trace.message(), letter.get(), kept.get().sinceMillis());
+              return copy.thenApply(
+                  found ->
+                      Optional.of(
+                          new Trail(
+                              dead,
+                              id,
+                              letter.get(),
+                              kept.map(ChannelTrace::word),
+                              found.map(StoredMessage::id))));
+            });
+  }
+
+  private static boolean mayBeRedriven(ChannelTrace kept) {
+    return kept.word().equals(Outcome.REDRIVEN.word()) || kept.word().equals(Outcome.ENDED.word());
+  }
+
+  /** Searches from the time of the redrive, if it is known, and else from that of the failure. */
+  private CompletionStage<Optional<StoredMessage>> copy(
+      TopicName dead, StoredMessage stored, DeadLetter letter, long redrivenMillis) {
+    TopicName topic = new TopicName(letter.topic());
+    int index = MessageId.partition(stored.id());
+    return ask(dead, new ReadDeadLetters(index, REDRIVE, 0, 0, false), DeadLettersRead.class)
+        .thenApply(
+            read ->
+                MessageFilter.storedWith(Redrive.key(dead, read.get(index).seeks(), stored.id())))
+        .thenCompose(
+            filter ->
+                ask(topic, new ShowConfig(), ConfigShown.class)
+                    .thenCompose(
+                        shown -> {
+                          int partition =
+                              Redrive.partitionOf(letter, stored.key(), shown.get(0).spec());
+                          return either(
+                              redrivenMillis == 0
+                                  ? nothing()
+                                  : search(
+                                      topic,
+                                      partition,
+                                      filter,
+                                      Instant.ofEpochMilli(redrivenMillis),
+                                      false),
+                              () -> search(topic, partition, filter, letter.at(), false));
+                        }))
+        .thenApply(hit -> hit.filter(copy -> isCopy(copy, letter)))
+        // The dead letter is worth showing even if the topic is gone, forbidden or unavailable.
+        .exceptionally(failure -> Optional.empty());
+  }
+
+  /** Checks the hit, because an older node ignores the filter. */
+  private static boolean isCopy(StoredMessage hit, DeadLetter letter) {
+    return hit.audience().map(ChannelName::value).equals(Optional.of(letter.channel()))
+        && hit.bodyBytes() == letter.failed().length;
+  }
+
+  private CompletionStage<Optional<StoredMessage>> search(
+      TopicName topic, int partition, MessageFilter filter, Instant from, boolean isNewestFirst) {
+    SeekTarget start = SeekTarget.time(from.minus(MARGIN));
+    return new SearchMessages(
+            partition, start, Long.MAX_VALUE, filter, 1, SCAN_BYTES, 0, isNewestFirst)
+        .collect(part -> ask(topic, part, SearchFound.class))
+        .thenApply(
+            found ->
+                found.values().stream()
+                    .flatMap(each -> each.hits().stream())
+                    .max(Comparator.comparingLong(StoredMessage::timestampNanos)));
+  }
+
+  private <A extends PartitionResult> CompletionStage<SortedMap<Integer, A>> ask(
+      TopicName topic, PartitionRequest request, Class<A> kind) {
+    return broker.ask(topic, request).thenApplyAsync(answers -> answers.as(kind), executor);
+  }
+
+  private static <T> CompletionStage<Optional<T>> either(
+      CompletionStage<Optional<T>> first, Supplier<CompletionStage<Optional<T>>> second) {
+    return first.thenCompose(found -> found.isPresent() ? completedFuture(found) : second.get());
+  }
+
+  private static <T> CompletionStage<Optional<T>> nothing() {
+    return completedFuture(Optional.empty());
+  }
+}
