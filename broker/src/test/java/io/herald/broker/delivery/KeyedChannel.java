@@ -152,7 +152,7 @@ final class KeyedChannel {
       }
       case 2 -> unblock();
       case 3 -> expireStalled();
-      case 4 -> LongStream.of(ledger.takeOldest(random.nextInt(10))).forEach(fetched::add);
+      case 4 -> fetch(ledger.takeOldest(random.nextInt(10)));
       case 5 -> {
         MemoryPressure[] all = MemoryPressure.values();
         ledger.limitMemory(all[random.nextBoolean() ? 0 : random.nextInt(all.length)]);
@@ -256,9 +256,14 @@ final class KeyedChannel {
     at(offset).isDiscarded |= ttl > 0 && born(offset) + ttl <= now;
   }
 
+  /** A channel runs one fetch at a time, so even a seek cannot make it fetch an offset twice. */
+  private void fetch(long[] offsets) {
+    LongStream.of(offsets).filter(offset -> !fetched.contains(offset)).forEach(fetched::add);
+  }
+
   private void redeliver(int max) {
     boolean newWait = ledger.readOffset() < log.size();
-    LongStream.of(ledger.takeRedeliveries(max, newWait, now)).forEach(fetched::add);
+    fetch(ledger.takeRedeliveries(max, newWait, now));
     List<Long> read = fetched.subList(0, Math.min(fetched.size(), max));
     for (long offset : read) {
       mayExpire(offset);
