@@ -394,13 +394,15 @@ final class HeraldCommand implements Runnable {
     endings.put("1", "The node rejected the request or could not be reached; see standard error.");
     endings.put("2", "Invalid command line; no request was sent.");
     endings.put("3", "Incomplete: some nodes or topics are unavailable; see standard error.");
+    Map<String, String> ofStatus = new LinkedHashMap<>(endings);
+    ofStatus.put("4", "The output shows a problem.");
     Stream.concat(Stream.of(line), line.getSubcommands().values().stream())
         .forEach(
             each ->
                 each.getCommandSpec()
                     .usageMessage()
                     .exitCodeListHeading("%nExit status:%n")
-                    .exitCodeList(endings));
+                    .exitCodeList(each.getCommandName().equals("status") ? ofStatus : endings));
     return line;
   }
 

@@ -95,7 +95,7 @@ class TraceOutcomesTest {
     JsonNode dead = await("d", id, "dead_lettered");
     assertThat(dead.path("reason").asText()).isEqualTo("broken1");
     assertThat(dead.path("attempts").asInt()).isOne();
-    assertThat(node.herald("trace", "d", id)).contains("not redriven");
+    assertThat(node.herald("trace", "d", id)).contains("no redrive is known");
 
     node.post("/channel/redrive" + channel); // the copies differ only in their IDs
     JsonNode ready = node.get("/channel/peek" + channel).get("messages");

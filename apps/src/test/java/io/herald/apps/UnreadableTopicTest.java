@@ -103,6 +103,8 @@ class UnreadableTopicTest {
     node.publish("orders", "two");
     assertThat(node.get(503, "/verify?topic=orders").path("message").asText())
         .startsWith("channel c cannot be read: ");
+    assertThat(node.get("/stats?format=json").path("incomplete").asText())
+        .contains("channels that cannot be read");
     node.stop();
 
     hidden.get(0).show();

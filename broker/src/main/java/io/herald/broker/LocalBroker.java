@@ -739,6 +739,9 @@ public final class LocalBroker implements Broker {
     if (topic.map(name -> unreadable.contains(name.value())).orElse(!unreadable.isEmpty())) {
       return Optional.of("topics that cannot be read may be missing");
     }
+    if (stats.hasUnreadableChannel(topic)) {
+      return Optional.of("the messages of channels that cannot be read are not counted");
+    }
     boolean isLoading =
         topic.isPresent()
             ? isPending(topic.get())

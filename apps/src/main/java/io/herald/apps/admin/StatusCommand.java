@@ -257,7 +257,7 @@ public final class StatusCommand implements Callable<Integer> {
     return List.of("On disk", largest.isEmpty() ? total : total + "; largest: " + largest);
   }
 
-  private static List<String> lines(Status status, Traffic traffic) {
+  private static List<String> summary(Status status, Traffic traffic) {
     String version = status.version().isEmpty() ? "" : " (Herald " + status.version() + ")";
     String topics =
         "%d, with %s and %s"
@@ -271,16 +271,22 @@ public final class StatusCommand implements Callable<Integer> {
     String rates =
         "%s published, %s finished"
             .formatted(Human.rate(status.inRate()), Human.rate(status.outRate()));
-    List<String> lines =
-        new ArrayList<>(
-            TextTable.lines(
-                List.of(
-                    List.of("Server", status.server() + version),
-                    List.of("Topics", topics),
-                    List.of("Messages", messages),
-                    List.of("Dead letters", Long.toString(status.deadLetters())),
-                    List.of("Per second", rates),
-                    size(status, traffic))));
+    List<String> server = List.of("Server", status.server() + version);
+    boolean isUnknown = status.topics() == 0 && !status.incomplete().isEmpty();
+    return TextTable.lines(
+        isUnknown
+            ? List.of(server, List.of("Topics", "unknown"))
+            : List.of(
+                server,
+                List.of("Topics", topics),
+                List.of("Messages", messages),
+                List.of("Dead letters", Long.toString(status.deadLetters())),
+                List.of("Per second", rates),
+                size(status, traffic)));
+  }
+
+  private static List<String> lines(Status status, Traffic traffic) {
+    List<String> lines = new ArrayList<>(summary(status, traffic));
     if (!status.incomplete().isEmpty()) {
       lines.add(0, "INCOMPLETE: some topics may be missing from these numbers.");
     }

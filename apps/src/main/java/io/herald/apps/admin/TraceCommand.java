@@ -158,7 +158,7 @@ public final class TraceCommand implements Callable<Integer> {
         switch (Objects.requireNonNullElse(letter.state(), "ended")) {
           case "redriven" -> "  redriven, but its copy was not found";
           case "ended" -> "  it may have been redriven, but no copy was found";
-          default -> "  not redriven; the dead letter's state is " + letter.state();
+          default -> "  no redrive is known; the dead letter's state is " + letter.state();
         });
   }
 

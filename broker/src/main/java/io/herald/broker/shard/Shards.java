@@ -117,6 +117,9 @@ public final class Shards implements Topics.Router, Topic.Host {
                         .or(
                             () ->
                                 Optional.ofNullable(unreadable.get(key.topic()))
+                                    // With a shared store, clients wait, because another leader may
+                                    // be able to read it.
+                                    .filter(failure -> !isShared())
                                     .map(ReadFailure::reason)));
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
@@ -189,7 +192,7 @@ public final class Shards implements Topics.Router, Topic.Host {
     return isStarted;
   }
 
-  /** The topics of the embedded store that have failed to load. */
+  /** The topics that have failed to load on this node. */
   public Set<String> unreadableTopics() {
     return Set.copyOf(unreadable.keySet());
   }
@@ -344,12 +347,11 @@ public final class Shards implements Topics.Router, Topic.Host {
     return result;
   }
 
-  /** With a shared store, clients wait instead, because another leader may be able to read it. */
   @Override
   public void unreadable(TopicOrPartition key, Optional<String> reason) {
     if (reason.isEmpty()) {
       unreadable.computeIfPresent(key.topic(), (any, last) -> last.key().equals(key) ? null : last);
-    } else if (!isShared()) {
+    } else {
       String text = "topic %s cannot be read: %s".formatted(key.topic(), reason.get());
       unreadable.put(key.topic(), new ReadFailure(key, text));
     }
@@ -478,7 +480,12 @@ public final class Shards implements Topics.Router, Topic.Host {
       Optional.ofNullable(recovered.remove(shard)).ifPresent(RecoveredShard::stop);
       loader.tell(new TopicLoader.Leads(shard, false));
       host.tell(new ShardHost.Resigned(shard, stopped));
-      return stopped.applyToEither(system.getWhenTerminated(), done -> done);
+      return stopped.applyToEither(
+          system.getWhenTerminated(),
+          done -> {
+            unreadable.values().removeIf(failure -> shardOf(failure.key()) == shard);
+            return done;
+          });
     }
 
     @Override

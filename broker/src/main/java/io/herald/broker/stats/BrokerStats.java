@@ -44,6 +44,7 @@ public final class BrokerStats {
   private final PublishTraffic traffic;
   private final MessageTimes times = new MessageTimes();
 
+  private final Map<Object, TopicName> unreadableChannels = new ConcurrentHashMap<>();
   private final AtomicLong passivations = new AtomicLong();
   private final int memQueueSize;
   private volatile BooleanSupplier isLoading = () -> false;
@@ -112,6 +113,25 @@ public final class BrokerStats {
       loading.remove(loaded);
       loaded.complete(null);
     };
+  }
+
+  /**
+   * Notes that a channel cannot load its cursor, so that its depth of zero is not a real count.
+   *
+   * @param channel identifies the channel's actor
+   */
+  public void channelIsUnreadable(Object channel, TopicName topic) {
+    unreadableChannels.put(channel, topic);
+  }
+
+  /** Undoes {@link #channelIsUnreadable}, because the channel has opened or stopped. */
+  public void forgetUnreadable(Object channel) {
+    unreadableChannels.remove(channel);
+  }
+
+  /** Whether this topic, or any topic if it is empty, has a channel that cannot load its cursor. */
+  public boolean hasUnreadableChannel(Optional<TopicName> topic) {
+    return topic.map(unreadableChannels::containsValue).orElse(!unreadableChannels.isEmpty());
   }
 
   /** Completes when the channels that are loading now have set their counters, or have failed. */

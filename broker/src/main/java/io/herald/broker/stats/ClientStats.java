@@ -113,10 +113,19 @@ public final class ClientStats extends PartitionedCounts {
   }
 
   public void consumes(TopicName topic, ChannelName channel) {
+    if (consumed.isPresent() && !consumed.get().topic().equals(topic)) {
+      hasForgottenTopics = true;
+    }
     consumed = Optional.of(new Consumed(topic, channel));
   }
 
-  /** Whether the client may have published to more topics than {@link #published()} has. */
+  /** Forgets all topics, because another caller now uses the connection, as behind a proxy. */
+  public void forgetTopics() {
+    forgetPublished();
+    consumed = Optional.empty();
+  }
+
+  /** Whether the client may have used more topics than are listed. */
   public boolean hasForgottenTopics() {
     return hasForgottenTopics;
   }

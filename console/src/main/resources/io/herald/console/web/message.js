@@ -95,7 +95,7 @@ const details = ({reason, note, dead_letter: letter}) => html`
 
 /** Whether a dead letter was redriven, with a link to its copy. */
 const copy = ({redriven_as: id, original_topic: topic, state = 'ended'}) => id ? html`It was redriven as ${messageLink(topic, id)}.`
-  : {redriven: 'It was redriven, but its copy was not found.', ended: 'It may have been redriven, but no copy was found.'}[state] ?? 'It has not been redriven.';
+  : {redriven: 'It was redriven, but its copy was not found.', ended: 'It may have been redriven, but no copy was found.'}[state] ?? 'No redrive is known.';
 
 function event(step, published) {
   const since = step.at ? new Date(step.at).getTime() - published : undefined;

@@ -24,6 +24,9 @@ public final class HttpClientStats {
   /** Notes the caller's name and user agent, both of which may be empty. */
   public synchronized HttpClientStats identified(String caller, String userAgent) {
     if (!caller.equals(stats.auth().identity())) {
+      if (!stats.auth().identity().isEmpty()) {
+        stats.forgetTopics();
+      }
       stats.auth(new ClientAuth(true, caller, ""));
     }
     ClientIdentity known = stats.identity();
