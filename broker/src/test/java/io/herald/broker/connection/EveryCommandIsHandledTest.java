@@ -8,6 +8,7 @@ import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply.AllAppended;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Failed;
+import io.herald.broker.api.ConnectionMessage.Terminate;
 import io.herald.broker.publish.AppendSender;
 import io.herald.protocol.command.ClientCommand;
 import java.util.Arrays;
@@ -53,6 +54,7 @@ class EveryCommandIsHandledTest {
         .containsAll(
             kinds(ConnectionMessage.class)
                 .filter(type -> type != AllAppended.class) // only the proxy of a partition gets it
+                .filter(type -> type != Terminate.class) // the stage handles it, not the session
                 .map(type -> Failed.class.isAssignableFrom(type) ? Failed.class : type)
                 .map(Class::getName)
                 .toList());

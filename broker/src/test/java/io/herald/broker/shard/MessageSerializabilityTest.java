@@ -66,6 +66,7 @@ class MessageSerializabilityTest {
           "ConnectionMessage$AuthAnswered",
           "ConnectionMessage$CallersReloaded",
           "ConnectionMessage$Drain",
+          "ConnectionMessage$Terminate",
           "ConnectionMessage$OpenFailed",
           "ConnectionMessage$TopicExpanded",
           "ConnectionMessage$TopicOpened",
