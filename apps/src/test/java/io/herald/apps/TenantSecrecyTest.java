@@ -37,6 +37,7 @@ class TenantSecrecyTest {
           "reasons",
           "keys",
           "publishers",
+          "connections",
           "config",
           "nodes",
           "node",
@@ -93,7 +94,9 @@ class TenantSecrecyTest {
     for (String topic : List.of(MARKER, "shop")) {
       asOperator("POST", "/topic/apply?topic=" + topic, "{\"channels\":\"c\"}");
       for (int i = 0; i < 5; i++) {
-        asOperator("POST", "/pub?topic=" + topic, "x".repeat(600_000));
+        // Whoever may read a message may also see who has published it.
+        String publisher = topic.equals(MARKER) ? operator : tenant;
+        send(publisher, node.running().http(), "POST", "/pub?topic=" + topic, "x".repeat(600_000));
       }
     }
     for (String topic : List.of(MARKER, "shop")) {

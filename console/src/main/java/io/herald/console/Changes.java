@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -87,9 +88,12 @@ record Changes(
   /** Closes a connection on the specified node, or on whichever node has it. */
   private CompletionStage<Outcome> close(ConsoleUser user, QueryParameters query) {
     String target = "/connection/close?" + without(user.rawQuery(), "node");
-    return query
-        .find("node")
-        .map(node -> gather(List.of(nodes.named(node)), user, target))
+    Optional<Node> named = query.find("node").map(nodes::named);
+    if (named.isPresent() && !named.get().isHerald()) { // it would not check the caller's topics
+      throw AllNodes.onlyStatistics();
+    }
+    return named
+        .map(node -> gather(List.of(node), user, target))
         .orElseGet(() -> gather(nodes.heralds(), user, target).thenApply(nodes::withAbsent))
         .thenApply(Changes::outcome);
   }
