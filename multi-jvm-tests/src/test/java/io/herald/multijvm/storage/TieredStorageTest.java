@@ -160,7 +160,7 @@ class TieredStorageTest extends ArchiveScenario {
     assertThat(node.awaitEnd(LIMIT)).isZero();
 
     assertThat(verify(node, jvm, endpoint, true)).contains("the archive has intact objects");
-    assertThat(verify(node, jvm, endpoint, false)).contains("cannot resolve the host s3.test");
+    assertThat(verify(node, jvm, endpoint, false)).contains("endpoint: unknown host s3.test");
   }
 
   private static List<String> withCredentials() {

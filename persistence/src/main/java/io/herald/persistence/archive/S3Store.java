@@ -273,7 +273,7 @@ final class S3Store implements ObjectStore {
       if (cause instanceof ArchiveException local) {
         return local;
       } else if (cause instanceof UnknownHostException) { // the SDK's message omits the host
-        return new IOException("cannot resolve the host " + cause.getMessage(), error);
+        return new IOException("cannot reach the endpoint: " + cause.getMessage(), error);
       }
     }
     String message = String.valueOf(error.getMessage());
