@@ -139,9 +139,9 @@ class ExamplesTest {
     try (BrokerProcess node = BrokerProcess.start(options)) {
       String code = page.replaceFirst("(?s).*```js\n(.*?)```.*", "$1");
       Files.writeString(
-          directory.resolve("secure.js"),
+          directory.resolve("secure.cjs"),
           code.replaceAll(", 'localhost:4[23]50'", "").replace("4150", "" + node.tcp().getPort()));
-      ChildProcess client = start("node secure.js");
+      ChildProcess client = start("node secure.cjs");
       try {
         client.awaitLine(Pattern.compile("from Node.js"), LIMIT);
       } finally {
