@@ -94,7 +94,7 @@ class TenantSecrecyTest {
     for (String topic : List.of(MARKER, "shop")) {
       asOperator("POST", "/topic/apply?topic=" + topic, "{\"channels\":\"c\"}");
       for (int i = 0; i < 5; i++) {
-        // Whoever may read a message may also see who has published it.
+        // A caller who may read a message also sees the name of its publisher.
         String publisher = topic.equals(MARKER) ? operator : tenant;
         send(publisher, node.running().http(), "POST", "/pub?topic=" + topic, "x".repeat(600_000));
       }
