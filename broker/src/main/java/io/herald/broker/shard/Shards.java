@@ -89,6 +89,7 @@ public final class Shards implements Topics.Router, Topic.Host {
   private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // led ones
   private final IdleTopics idle;
   private final Set<Integer> led = ConcurrentHashMap.newKeySet();
+  private final Set<Integer> silent = ConcurrentHashMap.newKeySet(); // see Locator.create
   private volatile boolean isStarted;
   private volatile boolean isLoading;
 
@@ -114,6 +115,7 @@ public final class Shards implements Topics.Router, Topic.Host {
                     ? Optional.empty()
                     : leadership
                         .unavailableReason(leadership.shardOf(key))
+                        .or(() -> silentLeader(leadership.shardOf(key)))
                         .or(
                             () ->
                                 Optional.ofNullable(unreadable.get(key.topic()))
@@ -125,7 +127,8 @@ public final class Shards implements Topics.Router, Topic.Host {
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
     this.idle = new IdleTopics(system, shared, host, isShared());
     this.locator =
-        NodeActors.start(system, Locator.create(leadership, host), "herald-locator", Props.empty());
+        NodeActors.start(
+            system, Locator.create(leadership, host, silent), "herald-locator", Props.empty());
   }
 
   /** Whether topics and partitions can run on other nodes. */
@@ -419,6 +422,20 @@ public final class Shards implements Topics.Router, Topic.Host {
 
   Optional<String> unavailableReason(int shard) {
     return leadership.unavailableReason(shard);
+  }
+
+  /**
+   * The error for clients if a shard has a leader on another node, but gets no response from it.
+   */
+  private Optional<String> silentLeader(int shard) {
+    return silent.contains(shard) && !led.contains(shard)
+        ? leadership
+            .leader(shard)
+            .map(
+                leader ->
+                    "this node gets no response from the leader, %s. Use another node, and check the network and the firewall for the cluster port"
+                        .formatted(leader.node()))
+        : Optional.empty();
   }
 
   public Set<Integer> unavailableShards() {

@@ -11,6 +11,7 @@ import io.herald.cluster.routing.ShardHost.Request;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Sends this node's requests for topics and partitions to their shards, and repeats them until they
@@ -47,6 +48,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   private final TimerScheduler<Command> timers;
   private final Leadership leadership;
   private final ActorRef<ShardHost.Command> host;
+  private final Set<Integer> silentShards;
   private final ActorRef<ShardHost.Accepted> replies;
   private final Map<Integer, LocatorQueue> queues = new HashMap<>(); // by shard
 
@@ -57,18 +59,30 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
       ActorContext<Command> context,
       TimerScheduler<Command> timers,
       Leadership leadership,
-      ActorRef<ShardHost.Command> host) {
+      ActorRef<ShardHost.Command> host,
+      Set<Integer> silentShards) {
     super(context);
+    this.silentShards = silentShards;
+    silentShards.clear(); // after a restart
     this.timers = timers;
     this.leadership = leadership;
     this.host = host;
     this.replies = context.messageAdapter(ShardHost.Accepted.class, Accepted::new);
   }
 
-  /** Creates the actor; {@code host} is this node's. */
-  public static Behavior<Command> create(Leadership leadership, ActorRef<ShardHost.Command> host) {
+  /**
+   * Creates the actor.
+   *
+   * @param host this node's
+   * @param silentShards a thread-safe set, in which the actor keeps the shards that have not
+   *     responded to its requests for 15 s
+   */
+  public static Behavior<Command> create(
+      Leadership leadership, ActorRef<ShardHost.Command> host, Set<Integer> silentShards) {
     return Behaviors.setup(
-        context -> Behaviors.withTimers(timers -> new Locator(context, timers, leadership, host)));
+        context ->
+            Behaviors.withTimers(
+                timers -> new Locator(context, timers, leadership, host, silentShards)));
   }
 
   @Override
@@ -115,6 +129,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   }
 
   private void send(int shard, LocatorQueue queue) {
+    var unused = queue.isLeaderSilent() ? silentShards.add(shard) : silentShards.remove(shard);
     if (queue.isEmpty()) {
       return;
     }

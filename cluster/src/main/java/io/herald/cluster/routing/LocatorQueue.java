@@ -41,6 +41,9 @@ final class LocatorQueue {
   /** Urgent requests have this many times as many slots as the others. */
   static final int URGENT_FACTOR = 4;
 
+  /** A leader that accepts no batch for this long is unreachable. Outlasts a failover. */
+  static final Duration SILENCE_MAX = Duration.ofSeconds(15);
+
   private static final Backoff BATCH_BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
 
@@ -96,6 +99,7 @@ final class LocatorQueue {
   private long lastEntry;
   private long now;
   private long batchNumber;
+  private long batchSinceTick;
   private long batchDueTick;
   private int batchRetries;
 
@@ -160,6 +164,11 @@ final class LocatorQueue {
     }
   }
 
+  /** Whether the current batch has been repeated in vain for {@link #SILENCE_MAX}. */
+  boolean isLeaderSilent() {
+    return !batch.isEmpty() && now - batchSinceTick >= SILENCE_MAX.dividedBy(TICK);
+  }
+
   void tick() {
     now++;
   }
@@ -168,6 +177,7 @@ final class LocatorQueue {
   List<Request> poll() {
     if (batch.isEmpty()) {
       batchNumber++;
+      batchSinceTick = now;
       batchRetries = 0;
       fill(urgent);
       fill(background);

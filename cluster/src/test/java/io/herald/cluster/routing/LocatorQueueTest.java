@@ -55,6 +55,22 @@ class LocatorQueueTest {
   }
 
   @Test
+  void aLeaderCountsAsSilentFromFifteenSecondsUntilItAcceptsTheBatch() {
+    queue.add(topic(0), true);
+    for (int tick = 0; tick < 200; tick++) {
+      var unused = queue.poll();
+      assertThat(queue.isLeaderSilent()).as("tick %d", tick).isEqualTo(tick >= 150);
+      queue.tick();
+    }
+    queue.accepted(queue.batchNumber());
+    for (int tick = 0; tick < 200; tick++) {
+      var unused = exchange();
+      assertThat(queue.isLeaderSilent()).as("a leader that is only busy").isFalse();
+      queue.tick();
+    }
+  }
+
+  @Test
   void eachAnswerMakesRoomForOneRequestAndPartitionsComeFirst() {
     addBackground(5000);
     assertThat(exchange()).hasSize(SLOTS);

@@ -15,7 +15,9 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -37,6 +39,10 @@ record Availability(Stage stage) {
   private static final Duration HEALING_LIMIT = Duration.ofSeconds(Volume.of(60, 10));
 
   private static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(2);
+
+  /** Per group: the balancer's last move, a failover, and a transfer to a better member. */
+  private static final int ELECTIONS_MAX = 3;
+
   private static final int READY_COUNT = 100;
   private static final Pattern REASON = Pattern.compile("leader|majority|quorum|cannot reach");
 
@@ -83,6 +89,40 @@ record Availability(Stage stage) {
     }
     expect(node + " rejects publishes with the reason", FAILOVER_LIMIT, checks);
     expect(node + " keeps its ports open", FAILOVER_LIMIT, List.of(() -> closedPort(node)));
+  }
+
+  /** A node that cannot reach the leaders must not leave its TCP publishers waiting. */
+  void expectPublishErrors(ClusterNode node) throws Exception {
+    List<Check> checks = new ArrayList<>();
+    for (String topic : topics()) {
+      checks.add(() -> missingError(node, topic));
+    }
+    expect(node + " answers publishes with the reason", FAILOVER_LIMIT, checks);
+  }
+
+  private static Optional<String> missingError(ClusterNode node, String topic) {
+    try (NsqConnection connection = NsqConnection.open(node.tcp()).readTimeout(ATTEMPT_LIMIT)) {
+      connection.pub(topic, "rejected");
+      return Optional.of(node + " acknowledged a publish to " + topic);
+    } catch (IOException failure) {
+      return Optional.of(failure.toString()).filter(REASON.asPredicate().negate());
+    }
+  }
+
+  /** How many leaders each Raft group has had so far, according to the logs. */
+  Map<String, Long> elections() {
+    return LoggedDisruptions.elections(stage.cluster());
+  }
+
+  /** One fault must not cause repeated elections. A slow machine may, so only campaigns check. */
+  void expectFewElections(Map<String, Long> before, String fault) {
+    Map<String, Long> added = new TreeMap<>(elections());
+    added.replaceAll((group, count) -> count - before.getOrDefault(group, 0L));
+    String text = "elections during " + fault + ": " + added;
+    System.out.println(text);
+    if (Volume.isLong() && added.values().stream().anyMatch(count -> count > ELECTIONS_MAX)) {
+      stage.history().found(I9_RECOVERED, "too many " + text);
+    }
   }
 
   void expectNotReady(ClusterNode node) throws Exception {

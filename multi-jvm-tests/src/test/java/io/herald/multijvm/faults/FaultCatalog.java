@@ -55,6 +55,7 @@ final class FaultCatalog {
               NodeFaults::pauseUntilReplaced,
               NetworkFaults::isolate,
               NetworkFaults::cutLink,
+              NetworkFaults::loseLargePackets,
               NetworkFaults::blockRaftPort,
               NetworkFaults::blockClusterPort,
               NodeFaults::loseQuorum),
@@ -89,6 +90,16 @@ final class FaultCatalog {
               NodeFaults::pauseUntilReplaced,
               ClientFaults::loseConsumers),
           processes(THREE_REPLICATED_PARTED, NetworkFaults::loseOneWay, NetworkFaults::reset),
+          round(
+              "firewalls",
+              THREE_REPLICATED_PARTED,
+              NetworkFaults::rejectLink,
+              NetworkFaults::blockInbound),
+          round(
+              "delay",
+              THREE_REPLICATED_PARTED,
+              NetworkFaults::delayLeader,
+              NetworkFaults::delayAll),
           replicaDisks(
               "random disk faults",
               ReplicaDiskFaults::failSomeFsyncs,
@@ -96,6 +107,7 @@ final class FaultCatalog {
           processes(
               THREE_SHARDED_PARTED,
               NetworkFaults::blockClusterPort,
+              NetworkFaults::delayAll,
               NetworkFaults::loseOneWay,
               CassandraFaults::pause,
               CassandraFaults::kill),

@@ -3,12 +3,20 @@ package io.herald.multijvm.faults;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.testkit.Await;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.FutureTask;
 
 /** Faults of the network between nodes, while clients can reach all of them. */
 final class NetworkFaults {
   private static final int RESET_PERCENT = 3;
+
+  /** Delays in one direction. */
+  private static final Duration SLOW_LINK = Duration.ofMillis(200);
+
+  private static final Duration BETWEEN_REGIONS = Duration.ofMillis(40);
+  private static final Duration MOVE_LIMIT = Duration.ofMinutes(2);
 
   /** Longer than a node waits for other seeds before it starts a cluster. */
   private static final int APART_MILLIS = 12_000;
@@ -23,6 +31,7 @@ final class NetworkFaults {
   private static void aroundLeader(Stage stage, String name, Harm harm) throws Exception {
     Availability availability = new Availability(stage);
     ClusterNode leader = stage.anyOwner();
+    Map<String, Long> before = availability.elections();
     stage.during(
         name + " at " + leader,
         () -> {
@@ -30,6 +39,7 @@ final class NetworkFaults {
           availability.expectThrough(serving, "after " + name);
           stage.linger(4000, 10_000);
           availability.expectThrough(serving, "during " + name);
+          availability.expectFewElections(before, name);
           heal(stage);
         });
   }
@@ -65,6 +75,64 @@ final class NetworkFaults {
         });
   }
 
+  /** A firewall resets every connection between the leader and one other node. */
+  static void rejectLink(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "a rejected link",
+        (leader, others) -> {
+          ClusterNode other = stage.any(others);
+          stage.cluster().network().reset(leader.index(), other.index(), 100);
+          stage.cluster().network().reset(other.index(), leader.index(), 100);
+          return stage.cluster().nodes();
+        });
+  }
+
+  /** The leader loses only large packets, so its heartbeats arrive but its entries do not. */
+  static void loseLargePackets(Stage stage) throws Exception {
+    String lost = stage.variant("all", "sent", "received");
+    aroundLeader(
+        stage,
+        "the loss of " + lost + " large packets",
+        (leader, others) -> {
+          for (ClusterNode other : others) {
+            if (!lost.equals("received")) {
+              stage.cluster().network().dropLarge(leader.index(), other.index());
+            }
+            if (!lost.equals("sent")) {
+              stage.cluster().network().dropLarge(other.index(), leader.index());
+            }
+          }
+          new Availability(stage).expectRefusal(leader);
+          return others;
+        });
+  }
+
+  /** A leader behind a slow link must hand over its partitions, and still serves its clients. */
+  static void delayLeader(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "a slow link",
+        (leader, others) -> {
+          stage.cluster().network().delay(leader.index(), SLOW_LINK);
+          Await.until(
+              "its partitions have left", MOVE_LIMIT, leader::partitions, left -> left == 0);
+          return stage.cluster().nodes();
+        });
+  }
+
+  /** All nodes are equally far apart, which is no reason to move a leader. One then crashes. */
+  static void delayAll(Stage stage) throws Exception {
+    Availability availability = new Availability(stage);
+    for (ClusterNode node : stage.cluster().nodes()) {
+      stage.cluster().network().delay(node.index(), BETWEEN_REGIONS);
+    }
+    stage.go(20_000, 25_000); // outside a fault window, so elections count as unplanned
+    availability.expectThrough(stage.cluster().nodes(), "with delay");
+    NodeFaults.killOne(stage);
+    stage.during("the end of the delay", () -> heal(stage));
+  }
+
   private static void dropBothWays(Stage stage, ClusterNode one, ClusterNode other)
       throws IOException {
     stage.cluster().network().drop(one.index(), other.index(), 100);
@@ -89,6 +157,20 @@ final class NetworkFaults {
           if (blockPort(stage, leader, leader.clusterPort())) {
             new Availability(stage).expectNotReady(leader);
           }
+          return others;
+        });
+  }
+
+  /** The leader accepts no connections from other nodes. Its own publishers must get an error. */
+  static void blockInbound(Stage stage) throws Exception {
+    aroundLeader(
+        stage,
+        "blocked inbound ports",
+        (leader, others) -> {
+          stage.cluster().network().blockPort(leader.index(), leader.clusterPort(), false);
+          stage.cluster().network().blockPort(leader.index(), leader.clusterPort() + 1, false);
+          new Availability(stage).expectThrough(others, "after the ports were blocked");
+          new Availability(stage).expectPublishErrors(leader);
           return others;
         });
   }

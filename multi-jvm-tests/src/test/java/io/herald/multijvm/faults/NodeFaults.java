@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /** Nodes that crash, stop, pause or are lost. */
 final class NodeFaults {
@@ -226,6 +227,7 @@ final class NodeFaults {
 
   /** Other processes take almost all CPU time. The nodes may be slow, but must keep serving. */
   static void starve(Stage stage) throws Exception {
+    Map<String, Long> before = new Availability(stage).elections();
     stage.during(
         "CPU starvation",
         () -> {
@@ -236,6 +238,7 @@ final class NodeFaults {
               new Availability(stage).expectThrough(stage.cluster().nodes(), "while starved");
             }
           }
+          new Availability(stage).expectFewElections(before, "CPU starvation");
           stage.cluster().awaitUp();
         });
   }

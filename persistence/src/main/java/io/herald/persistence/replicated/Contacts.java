@@ -2,21 +2,21 @@ package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.NodeStatus;
-import java.util.List;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Counts the nodes that this one has contact with, for {@link Connectivity}. One thread calls
+ * Counts the nodes that this one has contact with, for the {@link LeaderRanking}. One thread calls
  * {@link #update}; the other methods are thread-safe.
  */
 final class Contacts {
 
   private final Endpoint self;
 
-  private final Connectivity rule = new Connectivity();
+  private final UnstableLinks links = new UnstableLinks();
 
   /** The nodes that responded to their last request on the Raft port. */
   private final Supplier<Map<Endpoint, NodeStatus>> statuses;
@@ -82,14 +82,15 @@ final class Contacts {
     return reported().getOrDefault(node, 0) >= count();
   }
 
-  /**
-   * Compares the counts.
-   *
-   * @param broken the nodes to which a connection has broken since the last call
-   * @return the nodes that should lead instead of this one, best first
-   */
-  List<Endpoint> update(Set<Endpoint> broken, boolean isLoading) {
-    unstable = rule.onBreaks(broken, System.nanoTime());
-    return rule.onPoll(count(), reported(), isLoading, System.nanoTime());
+  /** The counts of this node and of the nodes that respond. */
+  Map<Endpoint, Integer> counts() {
+    Map<Endpoint, Integer> all = new HashMap<>(reported());
+    all.put(self, count());
+    return all;
+  }
+
+  /** Records the nodes to which a connection has broken since the last call. */
+  void update(Set<Endpoint> broken) {
+    unstable = links.onBreaks(broken, System.nanoTime());
   }
 }

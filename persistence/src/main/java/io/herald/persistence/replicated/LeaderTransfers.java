@@ -14,7 +14,7 @@ import java.util.List;
 
 /**
  * Decides when this node gives up the leadership of a Raft group voluntarily, and to whom: because
- * it is unfit, because another node is better connected, or to balance the leaders. Thread-safe.
+ * it is unfit, because another member would lead better, or to balance the leaders. Thread-safe.
  */
 record LeaderTransfers(
     Endpoint self, RaftLeadership leadership, Contacts contacts, RaftConnections connections) {
@@ -57,16 +57,18 @@ record LeaderTransfers(
     return leadership.tryTransfer(group.number(), group.others(), acceptsSlow, reason);
   }
 
-  /** Transfers a group to one of these nodes, which more nodes can reach. Does not block. */
-  void preferConnected(LocalReplica group, List<Endpoint> better) {
-    if (!better.isEmpty() && group.leads()) {
+  /**
+   * Transfers a group to a better member, if this node leads it. Does not block.
+   *
+   * @param better see {@link LeaderRanking#onRound}
+   * @param advantage completes "because", for the log
+   */
+  void yieldTo(LocalReplica group, List<Endpoint> better, String advantage) {
+    if (group.leads()) {
       List<RaftMember> targets =
           better.stream().filter(group.nodes()::contains).map(group::member).toList();
       boolean isStarting = contacts.isStarting();
-      String reason =
-          isStarting
-              ? "this node is still starting"
-              : "that node has contact with more nodes than this one";
+      String reason = isStarting ? "this node is still starting" : advantage;
       var unused =
           connections
               .async(() -> leadership.tryTransfer(group.number(), targets, false, reason))

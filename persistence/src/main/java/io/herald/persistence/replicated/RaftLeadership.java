@@ -81,6 +81,7 @@ final class RaftLeadership implements Leadership {
   private volatile PeerStatuses statuses; // null until the start
   private volatile KeySpace keys; // of the shards; null until there are any
   private volatile boolean isLeaving;
+  private volatile boolean isSlow;
   private volatile TransferDamper damper = TransferDamper.detached();
 
   // Confined to the thread.
@@ -328,9 +329,15 @@ final class RaftLeadership implements Leadership {
     statuses.request(asked);
   }
 
+  /** Records whether this node has recently been much slower than another member of its groups. */
+  void reportSlow(boolean isSlower) {
+    isSlow = isSlower;
+  }
+
   @Override
   public boolean acceptsShards() {
     return !isLeaving
+        && !isSlow
         && shards.stream()
             .filter(shard -> shard.local.isPresent())
             .allMatch(shard -> shard.replica.group().fitness() == Fitness.FIT);
@@ -394,7 +401,7 @@ final class RaftLeadership implements Leadership {
    * Transfers a group that this node leads to the first fit target, unless another transfer is
    * running or has failed recently. Blocks for up to several seconds.
    *
-   * @param acceptsSlow whether to fall back to a target with a slow disk
+   * @param acceptsSlow whether to fall back to a target whose fitness is {@link Fitness#SLOW}
    * @param reason completes "because", for the log
    * @return whether leadership has moved
    */

@@ -42,7 +42,6 @@ import io.herald.persistence.replicated.raft.ReplicaComparison;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.ReplicaGroup.Health;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.SlowDiskDetector;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
@@ -101,8 +100,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private static final long CONTROL_MILLIS = 1000;
   private static final long LOG_MILLIS = 5000;
 
-  private static final int ENDED_CHECKS_MAX = 10_000 / SlowDiskDetector.CHECK_MILLIS;
-  private static final int BUSY_CHECKS = 5000 / SlowDiskDetector.CHECK_MILLIS;
+  private static final int ENDED_CHECKS_MAX = 10_000 / FsyncTimer.INTERVAL_MILLIS;
   private static final long REPAIR_MILLIS = 500;
   private static final long BACKUP_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long LISTING_RETRY_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -208,7 +206,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     repeat(controlling, 0, CONTROL_MILLIS, controller::round);
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
-    repeat(watching, 1000, SlowDiskDetector.CHECK_MILLIS, new WatchTask()::run);
+    repeat(watching, 1000, FsyncTimer.INTERVAL_MILLIS, new WatchTask()::run);
     repeat(monitoring, 0, PollSchedule.TICK.toMillis(), new PeerTask()::run);
     repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
@@ -565,16 +563,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * I/O.
    */
   private final class WatchTask {
-    private final Map<Integer, SlowDiskDetector> paces = new HashMap<>(); // by group
-    private long watchedNanos = System.nanoTime();
-    private int busyChecks; // for which this node still counts as busy
+    private final LeaderMonitor leaders =
+        new LeaderMonitor(groups, server.probes(), disk, transfers);
     private int endedChecks; // since Ratis closed a group
 
     void run() {
       boolean hasLeft = false;
-      boolean isBusy = isBusy();
       groups.forEach(each -> each.group().queue().expire(System.nanoTime()));
-      disk.checkPace(this::pace);
       for (LocalReplica each : groups) {
         ReplicaGroup group = each.group();
         try {
@@ -590,8 +585,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
             hasLeft |= members.isWanted(each); // unless it turns out to have been removed
             continue;
           }
-          var node = new Health(disk.isFailing(), disk.isSlow() || disk.hasYielded(), lacksArchive);
-          group.watchDisk(pace(each), node, isBusy);
+          group.observe(new Health(disk.isFailing(), disk.hasYielded(), lacksArchive));
           transfers.resignIfUnfit(each);
           if (each.machine().isPresent()) {
             each.machine().get().resume();
@@ -601,28 +595,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         }
       }
       endedChecks = hasLeft ? endedChecks + 1 : 0;
-      watchedNanos = System.nanoTime();
-    }
-
-    /**
-     * Whether this node is starting, loading or short of CPU time, which also delays its writes.
-     */
-    private boolean isBusy() {
-      long sleptMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - watchedNanos);
-      boolean isBusy =
-          sleptMillis > 2L * SlowDiskDetector.CHECK_MILLIS
-              || !startup.isComplete()
-              || leadership.damper().isLoading();
-      busyChecks = isBusy ? BUSY_CHECKS : Math.max(0, busyChecks - 1);
-      return busyChecks > 0;
-    }
-
-    private SlowDiskDetector pace(LocalReplica group) {
-      return paces.computeIfAbsent(group.number(), any -> new SlowDiskDetector());
+      leaders.check();
     }
   }
 
-  /** Measures the replicas' lag, and transfers groups to a replica that more nodes can reach. */
+  /** Measures the replicas' lag, and keeps the statuses of the other nodes current. */
   private final class PeerTask {
     private final LogLimit archiveLog = new LogLimit(Duration.ofHours(1));
     private long measuredNanos = System.nanoTime();
@@ -655,9 +632,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       // A seed that returns with an empty disk must hear from this node before it bootstraps.
       statuses.request(
           settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
-      List<Endpoint> better =
-          contacts.update(connections.takeBroken(), leadership.damper().isLoading());
-      groups.forEach(group -> transfers.preferConnected(group, better));
+      contacts.update(connections.takeBroken());
     }
   }
 

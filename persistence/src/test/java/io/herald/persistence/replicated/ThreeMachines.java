@@ -43,7 +43,7 @@ abstract class ThreeMachines {
   static final int LIMIT_SECONDS = 60;
   static final Duration LIMIT = Duration.ofSeconds(LIMIT_SECONDS);
 
-  /** A real disk that pauses for 2 s counts as slow for a minute ({@code SlowDiskDetector}). */
+  /** A real disk may pause, and its node cannot lead in the meantime. */
   static final Duration UNTIL_FIT = LIMIT.multipliedBy(3);
 
   @TempDir Path directory;

@@ -6,10 +6,12 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * Finds unplanned disruptions in the logs of nodes that share a store. On a busy machine, nodes
@@ -26,7 +28,7 @@ public final class LoggedDisruptions {
   private static final Pattern TRANSFER =
       Pattern.compile("INFO: (Raft|Lease)Leadership: .*leadership of");
   private static final Pattern ELECTION =
-      Pattern.compile("Raft group \\d+: \\S+ is the leader in term \\d+");
+      Pattern.compile("(Raft group \\d+): \\S+ is the leader in term \\d+");
 
   /** A disruption is logged no later than when a lease expires. */
   private static final long NOTICED_MILLIS = 8_000;
@@ -39,6 +41,15 @@ public final class LoggedDisruptions {
   private static long time(MatchResult line) {
     LocalDateTime time = LocalDateTime.parse(line.group(1), TIME);
     return time.atZone(ZoneId.systemDefault()).toInstant().toEpochMilli();
+  }
+
+  /** The number of terms with a leader in each Raft group, by the group's name. */
+  public static Map<String, Long> elections(TestCluster cluster) {
+    return cluster.nodes().stream()
+        .flatMap(node -> ELECTION.matcher(node.logOfAllLives()).results())
+        .map(line -> Map.entry(line.group(1), line.group()))
+        .distinct()
+        .collect(Collectors.groupingBy(Map.Entry::getKey, Collectors.counting()));
   }
 
   /** True if a node got no response from Cassandra around this time, in epoch milliseconds. */

@@ -1,11 +1,15 @@
 package io.herald.multijvm.faults.harness;
 
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.WorkDirectory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 
 /**
  * A network namespace for each node, connected by a bridge in a separate namespace. Blackhole
@@ -24,6 +28,10 @@ public final class Namespaces implements AutoCloseable {
   private static final int TCP_PORT = 4150;
   private static final int CLUSTER_PORT = 25_520;
 
+  private static final int SMALL_PACKET_BYTES = 1400;
+  private static final Duration PROCESS_LIMIT = Duration.ofMinutes(1);
+  private static final String ACCEPT_ASYMMETRIC_ROUTES =
+      "echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter";
   private static final String FILTER =
       "add table ip faults; add chain ip faults in { type filter hook input priority 0; }";
   private static final AtomicInteger CREATED = new AtomicInteger();
@@ -34,6 +42,7 @@ public final class Namespaces implements AutoCloseable {
   private final String network =
       "10.213." + (ProcessHandle.current().pid() + number) % NETWORKS + ".";
   private final int nodeCount;
+  private final List<ChildProcess> delayLines = new ArrayList<>();
 
   private Namespaces(int nodeCount) {
     this.nodeCount = nodeCount;
@@ -129,6 +138,33 @@ public final class Namespaces implements AutoCloseable {
     filter(to, sample(from, percent) + " reject with tcp reset");
   }
 
+  /** Silently drops the large packets from one node to another, like a link with a smaller MTU. */
+  public void dropLarge(int from, int to) throws IOException {
+    filter(to, sample(from, 100) + " meta length > " + SMALL_PACKET_BYTES + " drop");
+  }
+
+  /** Delays the packets from one node to the others; see {@code delayline.cc}. Once per node. */
+  public void delay(int from, Duration delay) throws Exception {
+    List<String> command = new ArrayList<>(wrapper(from));
+    command.addAll(List.of(CppProgram.of("delayline", "").toString(), "" + delay.toMillis()));
+    ChildProcess line = ChildProcess.start(command, WorkDirectory.newLog("delayline"));
+    delayLines.add(line);
+    var unused = line.awaitLine(Pattern.compile("ready"), PROCESS_LIMIT);
+    String name = name(from);
+    must("netns", "exec", name, "sh", "-c", ACCEPT_ASYMMETRIC_ROUTES);
+    must("-n", name, "link", "set", "delayed", "txqueuelen", "10000", "up");
+    for (int to = 0; to < nodeCount; to++) {
+      if (to != from) {
+        must("-n", name, "route", "add", host(to), "dev", "delayed", "src", host(from));
+      }
+    }
+  }
+
+  private void endDelays() {
+    delayLines.forEach(ChildProcess::kill9);
+    delayLines.clear();
+  }
+
   private String sample(int from, int percent) {
     String all = "ip saddr " + host(from) + " ip protocol tcp";
     return percent == 100 ? all : all + " numgen random mod 100 < " + percent;
@@ -156,6 +192,7 @@ public final class Namespaces implements AutoCloseable {
 
   /** Restores full connectivity. */
   public void heal() throws IOException {
+    endDelays();
     for (int i = 0; i < nodeCount; i++) {
       ip("-n", name(i), "route", "flush", "type", "blackhole");
       must(nft(name(i), "flush chain ip faults in"));
@@ -164,6 +201,7 @@ public final class Namespaces implements AutoCloseable {
 
   @Override
   public void close() {
+    endDelays();
     for (int i = 0; i < nodeCount; i++) {
       ip("netns", "del", name(i));
     }

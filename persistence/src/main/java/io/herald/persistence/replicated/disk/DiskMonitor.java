@@ -12,7 +12,6 @@ import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.SlowDiskDetector;
 import io.herald.persistence.replicated.status.PeerDisks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -144,20 +143,14 @@ public final class DiskMonitor implements PeerDisks {
     return hasYielded;
   }
 
-  /** Checks all groups for a stalled or slow disk. */
-  public void checkPace(Function<LocalReplica, SlowDiskDetector> pace) {
-    hangs = groups.stream().anyMatch(each -> pace.apply(each).hangs() && each.isMember());
-    boolean wasSlow = isSlow;
-    isSlow = groups.stream().anyMatch(each -> pace.apply(each).isSlow() && each.isMember());
-    if (isSlow && !wasSlow) {
-      LOG.warn(
-          "This node's disk is slow: a write took 2 s, or the disk keeps lagging"
-              + " behind the other nodes. Its topics will move to other nodes until the disk"
-              + " recovers");
-    } else if (wasSlow && !isSlow) {
-      LOG.info(
-          "This node's disk is no longer slow; its topics will move back within a" + " minute");
-    }
+  /** Records whether an fsync hangs, while other nodes are working. */
+  public void reportStalled(boolean isStalled) {
+    hangs = isStalled;
+  }
+
+  /** Records whether this disk has recently been much slower than those of the other nodes. */
+  public void reportSlow(boolean isSlower) {
+    isSlow = isSlower;
   }
 
   public boolean isSlow() {

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.raft.transport.LinkProbes;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
@@ -95,6 +96,10 @@ public final class LocalServer {
   /** Lets a group use this server, which must have started. */
   public void attach(LocalReplica group) {
     group.start(server, transport, connections.threads());
+  }
+
+  public LinkProbes probes() {
+    return transport.probes();
   }
 
   public RaftBudget budget() {

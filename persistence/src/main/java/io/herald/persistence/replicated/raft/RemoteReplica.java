@@ -39,7 +39,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   /** The health of a replica. */
   public enum Fitness {
     FIT,
-    /** The replica's disk is slow or full, or its node is starting or cannot read the archive. */
+    /** The replica's disk is full, or its node is starting or cannot read the archive. */
     SLOW,
     /**
      * The replica is damaged or incomplete, its disk is failing or stalled, or its node is shutting

@@ -12,9 +12,9 @@ import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -55,13 +55,10 @@ public final class ReplicaGroup {
   private static final int IN_SYNC_CHECKS = 10;
   private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  /** A healthy disk stores an entry within this time. */
-  private static final long FLUSH_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
-
-  /** What keeps this node from leading well. A full disk counts as slow. */
-  public record Health(boolean isDiskFailing, boolean isDiskSlow, boolean lacksArchive) {
+  /** What keeps this node from leading well. A stalled disk counts as failing. */
+  public record Health(boolean isDiskFailing, boolean isDiskFull, boolean lacksArchive) {
     public boolean hasBadDisk() {
-      return isDiskFailing || isDiskSlow;
+      return isDiskFailing || isDiskFull;
     }
   }
 
@@ -79,7 +76,7 @@ public final class ReplicaGroup {
 
   private volatile RaftServer server;
   private volatile RaftServer.Division division; // null until Raft has started a replica
-  private volatile TermIndex lastEntry; // null until watchDisk has seen one
+  private volatile TermIndex lastEntry; // null until observe() has seen one
   private RaftTransport transport;
   private volatile Health health = new Health(false, false, false);
   private volatile boolean isAdmitted;
@@ -256,7 +253,7 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The end of the log at the last {@link #watchDisk}, because asking Ratis blocks while a leader's
+   * The end of the log at the last {@link #observe}, because asking Ratis blocks while a leader's
    * appends wait for a stalled disk. Empty if the replica may be joining, which needs the exact
    * end.
    */
@@ -381,46 +378,30 @@ public final class ReplicaGroup {
     return false;
   }
 
-  /**
-   * Checks whether this node's disk keeps up with the Raft log, and updates {@link #health}.
-   *
-   * @param pace the caller's detector for this group
-   * @param node the health across all groups
-   * @param isBusy whether this node is starting, loading or short of CPU time
-   */
-  public void watchDisk(SlowDiskDetector pace, Health node, boolean isBusy) throws IOException {
-    RaftServer.Division own = server.getDivision(id());
-    RaftLog log = own.getRaftLog();
-    TermIndex last = log.getLastEntryTermIndex();
-    lastEntry = last;
-    long written = last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex();
-    boolean isLate = isLate(own, written, pace.isSlow());
-    pace.check(written, log.getFlushIndex(), isLate, isBusy);
-    health =
-        new Health(
-            node.isDiskFailing() || pace.hangs(),
-            node.isDiskSlow() || pace.isSlow(),
-            node.lacksArchive());
+  /** Records the node's health and the end of the Raft log. See {@link #lastEntry} for why. */
+  public void observe(Health node) throws IOException {
+    health = node;
+    lastEntry = server.getDivision(id()).getRaftLog().getLastEntryTermIndex();
   }
 
-  /**
-   * Whether the local fsync of an entry is late. On the leader, an entry is late only if a quorum
-   * of followers has already stored it, because transferring leadership does not help if all disks
-   * are slow. A follower has nothing to compare with, so it only checks whether a disk already
-   * flagged as slow is still slow.
-   */
-  private boolean isLate(RaftServer.Division own, long entry, boolean wasSlow) {
-    boolean leads = own.getInfo().isLeader();
-    if (own.getRaftLog().getFlushIndex() >= entry || !(leads || wasSlow)) {
-      return false;
-    }
-    LockSupport.parkNanos(FLUSH_NANOS);
-    long[] followers =
-        own.getInfo().getFollowerMatchIndices(); // null unless this node is the leader
-    return own.getRaftLog().getFlushIndex() < entry
-        && (followers == null
-            || 2 * Arrays.stream(followers).filter(index -> index >= entry).count()
-                > followers.length + 1);
+  /** The last fsynced index, if an observed entry is waiting for an fsync. Does not block. */
+  public OptionalLong unsyncedAfter() {
+    return beforeLastEntry(asVoter().map(own -> own.getRaftLog().getFlushIndex()));
+  }
+
+  /** The commit index, if this node leads and an observed entry is waiting. Does not block. */
+  public OptionalLong uncommittedAfter() {
+    return beforeLastEntry(
+        asVoter()
+            .filter(own -> own.getInfo().isLeader())
+            .map(own -> own.getRaftLog().getLastCommittedIndex()));
+  }
+
+  private OptionalLong beforeLastEntry(Optional<Long> index) {
+    TermIndex last = lastEntry;
+    return last != null && index.isPresent() && index.get() < last.getIndex()
+        ? OptionalLong.of(index.get())
+        : OptionalLong.empty();
   }
 
   public Health health() {
@@ -433,7 +414,7 @@ public final class ReplicaGroup {
     if (now.isDiskFailing() || isStopping) {
       return Fitness.UNFIT;
     }
-    return now.isDiskSlow() || now.lacksArchive() || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
+    return now.isDiskFull() || now.lacksArchive() || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
   }
 
   /** Why this node should not lead, to complete "because". */

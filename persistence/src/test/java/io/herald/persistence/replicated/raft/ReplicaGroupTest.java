@@ -22,14 +22,12 @@ import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ReplicaGroupTest {
-  private final SlowDiskDetector pace = new SlowDiskDetector();
   private final ReplicaGroup group =
       new ReplicaGroup(
           new ClusterMap.Group(0, UUID.randomUUID(), 0, List.of(), 0),
@@ -73,7 +71,7 @@ class ReplicaGroupTest {
   }
 
   /**
-   * A slow disk does not block the removal of another node; a stalled or failing disk does not
+   * A full disk does not block the removal of another node; a stalled or failing disk does not
    * count as a replica.
    */
   @ParameterizedTest
@@ -85,33 +83,18 @@ class ReplicaGroupTest {
     "true, true, false, UNFIT"
   })
   void fitnessReflectsTheStateOfTheNode(
-      boolean isFailing, boolean isSlow, boolean stops, Fitness expected) throws IOException {
-    startWithEntry(7, new long[] {7, 7});
-    group.watchDisk(pace, new Health(isFailing, isSlow, false), false);
+      boolean isFailing, boolean isFull, boolean stops, Fitness expected) throws IOException {
+    startAdmitted();
+    group.observe(new Health(isFailing, isFull, false));
     if (stops) {
       group.retire();
     }
     assertThat(group.fitness()).isEqualTo(expected);
   }
 
-  /** Each transfer restarts the group's topics. */
-  @Test
-  void aLeaderKeepsItsGroupDuringAShortStall() throws IOException {
-    startWithEntry(6, new long[] {7, 7});
-    for (int check = 0; check < 5; check++) {
-      group.watchDisk(pace, new Health(false, false, false), false);
-    }
-    assertThat(group.fitness()).isEqualTo(Fitness.FIT);
-  }
-
-  /** Starts as the leader, with entry 7 as the last entry. */
-  private void startWithEntry(long flushed, long[] confirmed) {
+  private void startAdmitted() {
     group.admit();
-    Map<String, Object> log =
-        Map.of("getLastEntryTermIndex", TermIndex.valueOf(1, 7), "getFlushIndex", flushed);
-    Map<String, Object> info = Map.of("isLeader", true, "getFollowerMatchIndices", confirmed);
-    Map<String, Object> division =
-        Map.of("getInfo", stub(DivisionInfo.class, info), "getRaftLog", stub(RaftLog.class, log));
+    Map<String, Object> division = Map.of("getRaftLog", stub(RaftLog.class, Map.of()));
     group.start(
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
         null);

@@ -84,6 +84,10 @@ public final class RaftConnections implements AutoCloseable {
   static final int HANDSHAKES_MAX = 64;
 
   private static final int KEEPALIVE_SECONDS = 1;
+
+  /** The port of a dying process may close a moment after its connections. */
+  private static final int PORT_CHECKS = 4;
+
   private static final int CONNECTIONS_MAX = 2000;
   private static final int MESSAGE_BYTES = 64 << 20;
   private static final int HEAD_BYTES = 5;
@@ -107,7 +111,9 @@ public final class RaftConnections implements AutoCloseable {
     REQUEST,
     MEMBERS,
     ADMIN,
-    BACKUP;
+    BACKUP,
+    PROBE,
+    NOMINATION;
 
     @SuppressWarnings("EnumOrdinal") // see above
     int code() {
@@ -118,6 +124,9 @@ public final class RaftConnections implements AutoCloseable {
   /** Handles calls from other nodes; may block. */
   interface Service {
     MessageLite answer(Kind kind, byte[] request) throws IOException;
+
+    /** Called when a connection from an authenticated node has ended. */
+    default void onClosed(Endpoint caller) {}
   }
 
   private record Frame(int kind, byte[] message) {}
@@ -133,6 +142,7 @@ public final class RaftConnections implements AutoCloseable {
   private final Map<Endpoint, Deque<Connection>> idle = new ConcurrentHashMap<>();
   private final Set<Endpoint> refusing = ConcurrentHashMap.newKeySet();
   private final Set<Endpoint> broken = ConcurrentHashMap.newKeySet();
+  private final Set<Endpoint> cutLinks = ConcurrentHashMap.newKeySet();
 
   /** Nodes whose address last resolved to a different node, each with an explanatory message. */
   private final Map<Endpoint, String> misdirected = new ConcurrentHashMap<>();
@@ -167,6 +177,9 @@ public final class RaftConnections implements AutoCloseable {
   byte[] call(
       Endpoint node, Kind kind, MessageLite request, Duration limit, BooleanSupplier isWorthWaiting)
       throws IOException {
+    if (kind != Kind.PROBE && cutLinks.contains(node)) {
+      throw new IOException("the link to " + node + " loses large packets");
+    }
     Deque<Connection> unused = idle.computeIfAbsent(node, first -> new ConcurrentLinkedDeque<>());
     for (Connection old = unused.pollFirst(); ; old = unused.pollFirst()) {
       var call = new Call(System.nanoTime(), isWorthWaiting, new AtomicBoolean());
@@ -269,6 +282,26 @@ public final class RaftConnections implements AutoCloseable {
     return refusing.contains(node);
   }
 
+  /** Finds out whether a node refuses connections now. Blocks for up to a few seconds. */
+  boolean checkRefusing(Endpoint node) {
+    for (int check = 0; check < PORT_CHECKS; check++) {
+      try {
+        reach(node, null).close();
+      } catch (ConnectException refused) {
+        return true;
+      } catch (IOException unreachable) {
+        return false;
+      }
+      LockSupport.parkNanos(PAUSE_NANOS);
+    }
+    return false;
+  }
+
+  /** The nodes to which only probes may be sent. {@link LinkProbes} changes this set. */
+  Set<Endpoint> cutLinks() {
+    return cutLinks;
+  }
+
   private Connection connect(Endpoint node, Call call) throws IOException {
     Connection connection = reach(node, call);
     try {
@@ -345,6 +378,7 @@ public final class RaftConnections implements AutoCloseable {
 
   /** Serves requests until the connection closes. */
   private void serve(Connection connection, Service service) {
+    Optional<Endpoint> caller = Optional.empty();
     try {
       Socket plain = connection.channel.socket();
       connection.use(tls.isEmpty() ? plain : tls.get().accept(plain));
@@ -356,25 +390,31 @@ public final class RaftConnections implements AutoCloseable {
         return;
       }
       handshakes.remove(connection);
+      caller = Optional.of(Endpoint.parse(hello[0]));
       while (true) {
-        connection.endAfter(
-            IDLE_LIMIT.plus(LONG_TIMEOUT.multipliedBy(2))); // normally closed by the caller
-        Frame request = connection.read(messageBytesMax);
-        int outcome = ANSWERED;
-        MessageLite answer;
-        try {
-          answer = service.answer(Kind.values()[request.kind()], request.message());
-        } catch (IOException | RuntimeException failure) {
-          outcome = FAILED;
-          answer = StringValue.of(self + ": " + failure);
-        }
-        connection.write(outcome, answer);
+        answerNext(connection, service);
       }
     } catch (IOException | RuntimeException e) {
       LOG.trace("An incoming connection was closed", e);
     } finally {
       connection.close();
     }
+    caller.filter(any -> listener.isOpen()).ifPresent(service::onClosed);
+  }
+
+  private void answerNext(Connection connection, Service service) throws IOException {
+    connection.endAfter(
+        IDLE_LIMIT.plus(LONG_TIMEOUT.multipliedBy(2))); // normally closed by the caller
+    Frame request = connection.read(messageBytesMax);
+    int outcome = ANSWERED;
+    MessageLite answer;
+    try {
+      answer = service.answer(Kind.values()[request.kind()], request.message());
+    } catch (IOException | RuntimeException failure) {
+      outcome = FAILED;
+      answer = StringValue.of(self + ": " + failure);
+    }
+    connection.write(outcome, answer);
   }
 
   private void watch() {

@@ -9,12 +9,15 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
 import io.herald.persistence.replicated.raft.workarounds.AppenderCalls;
 import io.herald.persistence.replicated.raft.workarounds.IncomingRequests;
+import io.herald.persistence.replicated.raft.workarounds.Nomination;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -77,6 +80,8 @@ public final class RaftTransport
       new ConcurrentHashMap<>();
   private final Map<List<?>, Object> readLocks = new ConcurrentHashMap<>();
   private final IncomingRequests incoming = new IncomingRequests(RESPONSE_TIMEOUT, LONG_TIMEOUT);
+  private final LinkProbes probes;
+  private final Set<Endpoint> suspects = ConcurrentHashMap.newKeySet(); // being checked for a crash
   private volatile RaftServer server;
 
   /**
@@ -89,6 +94,11 @@ public final class RaftTransport
     this.listen = listen;
     this.connections = connections;
     this.service = service;
+    this.probes = new LinkProbes(connections);
+  }
+
+  public LinkProbes probes() {
+    return probes;
   }
 
   /** Loaded by Ratis by class name. Looks up the transport in {@link #parameters}. */
@@ -133,7 +143,69 @@ public final class RaftTransport
   @Override
   public void start() throws IOException {
     var entries = RaftServerConfigKeys.Log.Appender.bufferByteLimit(server.getProperties());
-    connections.listen(listen, entries.getSize(), this::answer);
+    connections.listen(
+        listen,
+        entries.getSize(),
+        new RaftConnections.Service() {
+          @Override
+          public MessageLite answer(Kind kind, byte[] request) throws IOException {
+            return RaftTransport.this.answer(kind, request);
+          }
+
+          @Override
+          public void onClosed(Endpoint caller) {
+            checkForCrash(caller);
+          }
+        });
+  }
+
+  /** Sends a {@link Nomination} for each group that a node has led, if its process has ended. */
+  private void checkForCrash(Endpoint node) {
+    if (!suspects.add(node)) { // a crash closes many connections at once
+      return;
+    }
+    try {
+      Map<Division, RaftPeerId> led = groupsLedBy(node);
+      if (!led.isEmpty() && connections.checkRefusing(node)) {
+        led.forEach(
+            (own, leader) -> {
+              var unused = connections.async(() -> nominate(own, leader));
+            });
+      }
+    } finally {
+      suspects.remove(node);
+    }
+  }
+
+  private Map<Division, RaftPeerId> groupsLedBy(Endpoint node) {
+    Map<Division, RaftPeerId> led = new HashMap<>();
+    for (RaftGroupId id : server.getGroupIds()) {
+      try {
+        Division own = server.getDivision(id);
+        RaftPeerId leader = own.getInfo().getLeaderId();
+        if (leader != null && node.equals(nodes.get(leader))) {
+          led.put(own, leader);
+        }
+      } catch (IOException stopped) {
+        LOG.debug("Raft group {} has stopped on this node", id, stopped);
+      }
+    }
+    return led;
+  }
+
+  private boolean nominate(Division own, RaftPeerId leader) throws IOException {
+    var request = incoming.inOrder(own, () -> Nomination.of(own, leader));
+    if (request.isPresent()) {
+      var unused = call(request.get().getServerRequest(), Kind.NOMINATION, request.get());
+    }
+    return request.isPresent();
+  }
+
+  private MessageLite onNomination(StartLeaderElectionRequestProto request) throws IOException {
+    Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
+    return leader != null && connections.checkRefusing(leader)
+        ? stand(request)
+        : StartLeaderElectionReplyProto.getDefaultInstance();
   }
 
   @Override
@@ -318,6 +390,8 @@ public final class RaftTransport
       case VOTE -> vote(RequestVoteRequestProto.parseFrom(request));
       case SNAPSHOT -> copy(InstallSnapshotRequestProto.parseFrom(request));
       case ELECTION -> stand(StartLeaderElectionRequestProto.parseFrom(request));
+      case NOMINATION -> onNomination(StartLeaderElectionRequestProto.parseFrom(request));
+      case PROBE -> probes.answer(request);
       case READ_INDEX -> readIndex(ReadIndexRequestProto.parseFrom(request));
       case REQUEST -> submit(RaftClientRequestProto.parseFrom(request));
       case MEMBERS -> change(SetConfigurationRequestProto.parseFrom(request));

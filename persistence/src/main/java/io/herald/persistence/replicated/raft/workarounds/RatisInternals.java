@@ -90,16 +90,20 @@ public final class RatisInternals {
     return target.equals(own.getInfo().getLeaderId());
   }
 
+  /** Asks a follower to start an election if its log reaches {@code last}. */
+  static StartLeaderElectionRequestProto electionRequest(
+      RaftGroupMemberId leader, RaftPeerId follower, TermIndex last) {
+    return StartLeaderElectionRequestProto.newBuilder()
+        .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(leader, follower))
+        .setLeaderLastEntry(last.toProto())
+        .build();
+  }
+
   private static boolean startElection(Division own, RaftPeerId target, TermIndex last) {
-    var request =
-        StartLeaderElectionRequestProto.newBuilder()
-            .setServerRequest(
-                ClientProtoUtils.toRaftRpcRequestProtoBuilder(own.getMemberId(), target))
-            .setLeaderLastEntry(last.toProto());
     try {
       return own.getRaftServer()
           .getServerRpc()
-          .startLeaderElection(request.build())
+          .startLeaderElection(electionRequest(own.getMemberId(), target, last))
           .getServerReply()
           .getSuccess();
     } catch (IOException silent) {

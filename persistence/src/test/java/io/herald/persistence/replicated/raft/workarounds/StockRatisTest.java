@@ -37,6 +37,7 @@ import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SetConfigurationRequest;
@@ -106,6 +107,27 @@ class StockRatisTest {
     assertThat(server.appendEntries(firstEntry()).getMatchIndex()).isZero();
     assertThat(own.getRaftLog().getFlushIndex()).isEqualTo(-1);
     assertThat(first).isNotDone();
+  }
+
+  @Test
+  void aNominationStartsAnElectionOnlyOnTheFollowerWithTheBetterLogAndId() throws Exception {
+    Division own = start(NEVER, "self", "a", "b");
+    var unused = server.appendEntries(firstEntry());
+
+    assertThat(isNominated(own, "b", TermIndex.valueOf(1, 1))).as("a longer log").isFalse();
+    assertThat(isNominated(own, "z", TermIndex.valueOf(1, 0))).as("a higher ID").isFalse();
+    assertThat(Nomination.of(own, RaftPeerId.valueOf("b"))).as("b is not the leader").isEmpty();
+    assertThat(isNominated(own, "b", TermIndex.valueOf(1, 0))).isTrue();
+  }
+
+  /** Whether this replica starts an election after another follower of "a" has nominated it. */
+  private boolean isNominated(Division own, String by, TermIndex theirLast) throws IOException {
+    var request =
+        RatisInternals.electionRequest(
+            RaftGroupMemberId.valueOf(RaftPeerId.valueOf("a"), group),
+            own.getId(),
+            Nomination.required(theirLast, RaftPeerId.valueOf(by), own.getId()));
+    return server.startLeaderElection(request).getServerReply().getSuccess();
   }
 
   @Test

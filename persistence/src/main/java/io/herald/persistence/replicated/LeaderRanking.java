@@ -1,0 +1,79 @@
+package io.herald.persistence.replicated;
+
+import io.herald.config.Endpoint;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/**
+ * The rule for giving up the leadership of a Raft group: <b>a leader yields to a member that has
+ * been clearly better for five seconds.</b> A member is better if it reaches more nodes, or if it
+ * reaches as many and would commit several times faster.
+ *
+ * <p>Raft alone keeps any leader whose heartbeats reach a majority, even behind a slow link, on a
+ * slow disk, or cut off from the clients of a healthy node. The rule only compares, so nothing
+ * moves when all members are equally slow or a node is dead. Time is counted in rounds of a second,
+ * so a pause of this node does not count. Not thread-safe.
+ */
+final class LeaderRanking {
+  /** Outlasts a periodic sync of the store, and the time until all nodes notice a failure. */
+  static final int ROUNDS_MIN = 6;
+
+  /** A loading node waits this many times as long, because its successor would have to load too. */
+  private static final int LOADING_FACTOR = 3;
+
+  /** A transfer restarts the group's topics, so it must gain this factor and this margin. */
+  private static final int SLOWER_FACTOR = 3;
+
+  private static final int SLOWER_MILLIS = 50;
+
+  /**
+   * How well a member would lead.
+   *
+   * @param contacts see {@link Contacts#count}
+   * @param commitMillis how long it would take to commit an entry; empty if that is unknown
+   */
+  record Standing(int contacts, OptionalLong commitMillis) {
+    boolean isClearlyFasterThan(Standing other) {
+      return commitMillis.isPresent()
+          && other.commitMillis.isPresent()
+          && SLOWER_FACTOR * commitMillis.getAsLong() + SLOWER_MILLIS
+              < other.commitMillis.getAsLong();
+    }
+
+    boolean isClearlyBetterThan(Standing other) {
+      return contacts == other.contacts ? isClearlyFasterThan(other) : contacts > other.contacts;
+    }
+  }
+
+  private static final Comparator<Standing> BEST_FIRST =
+      Comparator.comparingInt((Standing each) -> -each.contacts())
+          .thenComparingLong(each -> each.commitMillis().orElse(Long.MAX_VALUE));
+
+  /** For how many consecutive rounds each member has been clearly better than this node. */
+  private Map<Endpoint, Integer> leads = Map.of();
+
+  /**
+   * Records a round.
+   *
+   * @param others the other members that respond
+   * @return the members that should lead instead of this node, best first
+   */
+  List<Endpoint> onRound(Standing own, Map<Endpoint, Standing> others, boolean isLoading) {
+    Map<Endpoint, Integer> next = new HashMap<>();
+    others.forEach(
+        (node, other) -> {
+          if (other.isClearlyBetterThan(own)) {
+            next.put(node, leads.getOrDefault(node, 0) + 1);
+          }
+        });
+    leads = next;
+    int roundsMin = isLoading ? LOADING_FACTOR * ROUNDS_MIN : ROUNDS_MIN;
+    return next.keySet().stream()
+        .filter(node -> next.get(node) >= roundsMin)
+        .sorted(Comparator.comparing(others::get, BEST_FIRST))
+        .toList();
+  }
+}
