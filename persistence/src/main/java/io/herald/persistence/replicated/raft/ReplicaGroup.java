@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.ClientId;
@@ -386,22 +387,24 @@ public final class ReplicaGroup {
 
   /** The last fsynced index, if an observed entry is waiting for an fsync. Does not block. */
   public OptionalLong unsyncedAfter() {
-    return beforeLastEntry(asVoter().map(own -> own.getRaftLog().getFlushIndex()));
+    return beforeLastEntry(RaftLog::getFlushIndex);
   }
 
   /** The commit index, if this node leads and an observed entry is waiting. Does not block. */
   public OptionalLong uncommittedAfter() {
-    return beforeLastEntry(
-        asVoter()
-            .filter(own -> own.getInfo().isLeader())
-            .map(own -> own.getRaftLog().getLastCommittedIndex()));
+    return running().filter(own -> own.getInfo().isLeader()).isPresent()
+        ? beforeLastEntry(RaftLog::getLastCommittedIndex)
+        : OptionalLong.empty();
   }
 
-  private OptionalLong beforeLastEntry(Optional<Long> index) {
-    TermIndex last = lastEntry;
-    return last != null && index.isPresent() && index.get() < last.getIndex()
-        ? OptionalLong.of(index.get())
-        : OptionalLong.empty();
+  private OptionalLong beforeLastEntry(ToLongFunction<RaftLog> position) {
+    Optional<RaftServer.Division> own = asVoter();
+    TermIndex last = lastEntry; // read second, because it is null until that replica has a log
+    if (own.isEmpty() || last == null) {
+      return OptionalLong.empty();
+    }
+    long index = position.applyAsLong(own.get().getRaftLog());
+    return index < last.getIndex() ? OptionalLong.of(index) : OptionalLong.empty();
   }
 
   public Health health() {

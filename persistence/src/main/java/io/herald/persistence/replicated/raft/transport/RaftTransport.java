@@ -203,9 +203,18 @@ public final class RaftTransport
 
   private MessageLite onNomination(StartLeaderElectionRequestProto request) throws IOException {
     Endpoint leader = nodes.get(RaftPeerId.valueOf(request.getServerRequest().getRequestorId()));
-    return leader != null && connections.checkRefusing(leader)
-        ? stand(request)
-        : StartLeaderElectionReplyProto.getDefaultInstance();
+    if (leader == null
+        || !Nomination.qualifies(division(request.getServerRequest()), request)
+        || !connections.checkRefusing(leader)) {
+      return StartLeaderElectionReplyProto.getDefaultInstance();
+    }
+    StartLeaderElectionReplyProto reply = stand(request);
+    if (reply.getServerReply().getSuccess()) {
+      LOG.info(
+          "The Raft leader {} refuses connections from both followers; starting an election",
+          leader);
+    }
+    return reply;
   }
 
   @Override

@@ -52,6 +52,12 @@ public final class Nomination {
                     sender, nominee, required(last, own.getId(), nominee)));
   }
 
+  /** Whether this replica's log is long enough. Ratis checks that too, but logs a warning. */
+  public static boolean qualifies(Division own, StartLeaderElectionRequestProto nomination) {
+    TermIndex last = own.getRaftLog().getLastEntryTermIndex();
+    return last != null && last.compareTo(TermIndex.valueOf(nomination.getLeaderLastEntry())) >= 0;
+  }
+
   /**
    * The entry that the nominee's log must reach. Both followers nominate each other, and two
    * candidates would split the vote. If their logs are equal, only the higher ID qualifies.
