@@ -177,9 +177,7 @@ public final class RaftConnections implements AutoCloseable {
   byte[] call(
       Endpoint node, Kind kind, MessageLite request, Duration limit, BooleanSupplier isWorthWaiting)
       throws IOException {
-    if (kind != Kind.PROBE && cutLinks.contains(node)) {
-      throw new IOException("the link to " + node + " loses large packets");
-    }
+    checkLink(node, kind);
     Deque<Connection> unused = idle.computeIfAbsent(node, first -> new ConcurrentLinkedDeque<>());
     for (Connection old = unused.pollFirst(); ; old = unused.pollFirst()) {
       var call = new Call(System.nanoTime(), isWorthWaiting, new AtomicBoolean());
@@ -223,6 +221,12 @@ public final class RaftConnections implements AutoCloseable {
         throw new IOException(StringValue.parseFrom(answer.message()).getValue());
       }
       return answer.message();
+    }
+  }
+
+  private void checkLink(Endpoint node, Kind kind) throws IOException {
+    if (kind != Kind.PROBE && cutLinks.contains(node)) {
+      throw new IOException("the link to " + node + " loses large packets");
     }
   }
 
@@ -297,7 +301,7 @@ public final class RaftConnections implements AutoCloseable {
     return false;
   }
 
-  /** The nodes to which only probes may be sent. {@link LinkProbes} changes this set. */
+  /** The nodes with which only probes may be exchanged. {@link LinkProbes} changes this set. */
   Set<Endpoint> cutLinks() {
     return cutLinks;
   }
@@ -392,7 +396,7 @@ public final class RaftConnections implements AutoCloseable {
       handshakes.remove(connection);
       caller = Optional.of(Endpoint.parse(hello[0]));
       while (true) {
-        answerNext(connection, service);
+        answerNext(connection, caller.get(), service);
       }
     } catch (IOException | RuntimeException e) {
       LOG.trace("An incoming connection was closed", e);
@@ -402,14 +406,17 @@ public final class RaftConnections implements AutoCloseable {
     caller.filter(any -> listener.isOpen()).ifPresent(service::onClosed);
   }
 
-  private void answerNext(Connection connection, Service service) throws IOException {
+  private void answerNext(Connection connection, Endpoint caller, Service service)
+      throws IOException {
     connection.endAfter(
         IDLE_LIMIT.plus(LONG_TIMEOUT.multipliedBy(2))); // normally closed by the caller
     Frame request = connection.read(messageBytesMax);
     int outcome = ANSWERED;
     MessageLite answer;
     try {
-      answer = service.answer(Kind.values()[request.kind()], request.message());
+      Kind kind = Kind.values()[request.kind()];
+      checkLink(caller, kind);
+      answer = service.answer(kind, request.message());
     } catch (IOException | RuntimeException failure) {
       outcome = FAILED;
       answer = StringValue.of(self + ": " + failure);
