@@ -6,6 +6,9 @@ import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.Latencies;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.transport.LinkProbes;
+import io.herald.persistence.replicated.raft.transport.LinkProbes.Request;
+import java.util.Collections;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -86,7 +89,7 @@ final class LeaderMonitor {
     Map<Endpoint, Latencies> reports = probes.reports(self);
     Map<Endpoint, Integer> contacts = transfers.contacts().counts();
     Set<Endpoint> peers = new HashSet<>();
-    boolean isUrgent = false;
+    Set<Request> requests = EnumSet.of(Request.NOTHING);
     for (LocalReplica replica : groups) {
       List<Endpoint> members = replica.group().isVoter() ? replica.nodes() : List.of();
       if (members.contains(self)) {
@@ -97,31 +100,32 @@ final class LeaderMonitor {
               new Standing(contacts.get(node), Latencies.commitMillis(node, members, reports)));
         }
         peers.addAll(members);
-        isUrgent |= rank(replica, standings, reports.get(self).fsyncMillis());
+        requests.add(rank(replica, standings, reports.get(self).fsyncMillis()));
       } else {
         byNumber.remove(replica.number());
       }
     }
     peers.remove(self);
-    probes.round(peers, isUrgent);
+    probes.round(self, peers, Collections.max(requests));
   }
 
-  /** Returns whether a decision is pending that needs new measurements. */
-  private boolean rank(LocalReplica replica, Map<Endpoint, Standing> standings, long fsyncMillis) {
+  /** Returns what the other nodes must measure for the next round. */
+  private Request rank(LocalReplica replica, Map<Endpoint, Standing> standings, long fsyncMillis) {
     Group group = byNumber.computeIfAbsent(replica.number(), first -> new Group());
     Standing own = standings.remove(self);
     boolean isLoading = transfers.leadership().damper().isLoading();
     List<Endpoint> better = group.ranking.onRound(own, standings, isLoading);
     group.hasFasterMember =
         standings.values().stream().anyMatch(other -> other.isClearlyFasterThan(own));
+    long ownMillis = own.commitMillis().orElse(0);
+    boolean isDiskSlowest = fsyncMillis >= ownMillis;
     if (!better.isEmpty()) {
       Standing best = standings.get(better.get(0));
       if (best.contacts() > own.contacts()) {
         transfers.yieldTo(replica, better, "that node has contact with more nodes than this one");
       } else {
-        long ownMillis = own.commitMillis().orElseThrow();
         onSlow(
-            fsyncMillis >= ownMillis,
+            isDiskSlowest,
             "a commit takes %d ms here, and %d ms on %s"
                 .formatted(ownMillis, best.commitMillis().orElseThrow(), better.get(0)));
         transfers.yieldTo(replica, better, "that node commits much faster than this one");
@@ -130,7 +134,10 @@ final class LeaderMonitor {
     OptionalLong before = group.uncommittedAfter;
     group.uncommittedAfter = replica.group().uncommittedAfter();
     boolean isCommitStuck = before.isPresent() && before.equals(group.uncommittedAfter);
-    return isCommitStuck || (group.hasFasterMember && (better.isEmpty() || replica.leads()));
+    if (group.hasFasterMember && (better.isEmpty() || replica.leads())) {
+      return isDiskSlowest ? Request.ROUND_TRIPS : Request.LOADED_ROUND_TRIPS;
+    }
+    return isCommitStuck ? Request.ROUND_TRIPS : Request.NOTHING;
   }
 
   private void onSlow(boolean isDisk, String evidence) {

@@ -6,19 +6,22 @@ import static io.herald.persistence.replicated.raft.transport.RaftConnections.RE
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.Latencies;
+import io.herald.persistence.replicated.membership.Latencies.RoundTrip;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
 import java.io.IOException;
 import java.net.NetworkInterface;
 import java.net.SocketException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
 import org.slf4j.Logger;
@@ -45,22 +48,42 @@ public final class LinkProbes {
   private static final int ETHERNET_MTU = 1500;
   private static final int JUMBO_MTU = 9216;
 
-  /**
-   * A request, whose padding the response repeats.
-   *
-   * @param isUrgent whether the sender needs the receiver to measure its own links again
-   */
-  private record Probe(boolean isUrgent, String padding) {}
+  /** Takes 0.4 s there and back at 10 Mbit/s, and a few milliseconds in a data center. */
+  private static final int LOAD_BYTES = 256 << 10;
+
+  /** A link's round trip is the longest of this many, because queues fill and drain. */
+  private static final int SAMPLES = 3;
+
+  /** What a node needs to know from the others, in ascending order of cost. */
+  public enum Request {
+    NOTHING,
+    /** The round trips as they are now. */
+    ROUND_TRIPS,
+    /**
+     * The round trips of their links under load. The sender's links may look slow only because it
+     * fills them, as any other leader would.
+     */
+    LOADED_ROUND_TRIPS
+  }
+
+  /** The response repeats the padding. */
+  private record Probe(Endpoint from, Request request, String padding) {}
 
   private record Echo(Latencies latencies, String padding) {}
 
-  private record Measurement(long roundTripMillis, Latencies latencies) {}
+  /** The samples are round trips in milliseconds, newest first. */
+  private record Measurement(List<Long> samples, Latencies latencies) {
+    Measurement then(Measurement next) {
+      var all = Stream.concat(next.samples.stream(), samples.stream());
+      return new Measurement(all.limit(SAMPLES).toList(), next.latencies);
+    }
+  }
 
   private final RaftConnections connections;
-  private final String padding = padding();
+  private final int packetBytes = largestPacketBytes();
   private final Map<Endpoint, Measurement> measurements = new ConcurrentHashMap<>();
-  private final Set<Endpoint> pending = ConcurrentHashMap.newKeySet();
-  private final AtomicBoolean isRequested = new AtomicBoolean();
+  private final Map<Endpoint, Long> pendingSinceNanos = new ConcurrentHashMap<>();
+  private final Map<Endpoint, Request> requests = new ConcurrentHashMap<>(); // since the last round
   private final AtomicInteger rounds = new AtomicInteger();
   private volatile long fsyncMillis;
 
@@ -68,8 +91,7 @@ public final class LinkProbes {
     this.connections = connections;
   }
 
-  /** Random letters that fill the largest packet that this machine sends. */
-  private static String padding() {
+  private static int largestPacketBytes() {
     int mtu = ETHERNET_MTU;
     try {
       for (NetworkInterface each : Collections.list(NetworkInterface.getNetworkInterfaces())) {
@@ -78,10 +100,13 @@ public final class LinkProbes {
     } catch (SocketException e) {
       LOG.debug("Cannot read the MTU of the network interfaces", e);
     }
-    var letters = new StringBuilder();
-    ThreadLocalRandom.current()
-        .ints(Math.min(mtu, JUMBO_MTU), 'a', 'z')
-        .forEach(letters::appendCodePoint);
+    return Math.min(mtu, JUMBO_MTU);
+  }
+
+  /** Random, so that nothing on the way can compress it much. */
+  private static String padding(int bytes) {
+    var letters = new StringBuilder(bytes);
+    ThreadLocalRandom.current().ints(bytes, 'a', 'z').forEach(letters::appendCodePoint);
     return letters.toString();
   }
 
@@ -98,41 +123,64 @@ public final class LinkProbes {
     return all;
   }
 
+  /** A probe that is still on its way shows that the round trip is at least that long. */
   private Latencies latencies() {
-    return new Latencies(
-        fsyncMillis,
-        measurements.entrySet().stream()
-            .map(link -> new Latencies.RoundTrip(link.getKey(), link.getValue().roundTripMillis()))
-            .toList());
+    long now = System.nanoTime();
+    List<RoundTrip> roundTrips = new ArrayList<>();
+    measurements.forEach(
+        (node, measured) -> {
+          long pendingMillis =
+              TimeUnit.NANOSECONDS.toMillis(now - pendingSinceNanos.getOrDefault(node, now));
+          roundTrips.add(
+              new RoundTrip(node, Math.max(pendingMillis, Collections.max(measured.samples()))));
+        });
+    return new Latencies(fsyncMillis, roundTrips);
   }
 
   /**
    * Sends the probes that are due. Call it once a second. Does not block.
    *
    * @param peers the nodes that share a group with this one
-   * @param isUrgent whether they and this node must all measure their links now
+   * @param own what they are asked to measure
    */
-  public void round(Set<Endpoint> peers, boolean isUrgent) {
+  public void round(Endpoint self, Set<Endpoint> peers, Request own) {
     measurements.keySet().retainAll(peers);
     connections.cutLinks().retainAll(peers);
+    Map<Endpoint, Request> received = Map.copyOf(requests);
+    requests.keySet().removeAll(received.keySet());
     boolean isRoutine = rounds.getAndIncrement() % ROUTINE_ROUNDS == 0;
-    boolean isDue = isRequested.getAndSet(false) || isUrgent || isRoutine;
+    boolean isDue = isRoutine || own != Request.NOTHING || !received.isEmpty();
     for (Endpoint node : peers) {
-      if ((isDue || connections.cutLinks().contains(node)) && pending.add(node)) {
+      boolean isCut = connections.cutLinks().contains(node);
+      if ((isDue || isCut) && pendingSinceNanos.putIfAbsent(node, System.nanoTime()) == null) {
+        boolean isLoaded =
+            received.containsValue(Request.LOADED_ROUND_TRIPS)
+                && !received.containsKey(node)
+                && !isCut;
         var unused =
             connections
-                .async(() -> measure(node, isUrgent))
-                .whenComplete(
-                    (result, failure) -> {
-                      measurements.compute(node, (same, former) -> result); // null removes it
-                      pending.remove(node);
-                    });
+                .async(
+                    () ->
+                        measure(
+                            node,
+                            new Probe(self, own, padding(isLoaded ? LOAD_BYTES : packetBytes))))
+                .whenComplete((result, failure) -> onMeasured(node, result));
       }
     }
   }
 
-  private Measurement measure(Endpoint node, boolean isUrgent) throws IOException {
-    BytesValue probe = encode(new Probe(isUrgent, padding));
+  /** The result is null if the probe has failed. */
+  private void onMeasured(Endpoint node, Measurement result) {
+    if (result == null) {
+      measurements.remove(node);
+    } else {
+      measurements.merge(node, result, Measurement::then);
+    }
+    pendingSinceNanos.remove(node);
+  }
+
+  private Measurement measure(Endpoint node, Probe probe) throws IOException {
+    BytesValue request = encode(probe);
     var overtaken = new AtomicInteger();
     long begun = System.nanoTime();
     try {
@@ -140,22 +188,23 @@ public final class LinkProbes {
           connections.call(
               node,
               Kind.PROBE,
-              probe,
+              request,
               LONG_TIMEOUT,
               () -> answersSmallProbe(node) && overtaken.incrementAndGet() < OVERTAKEN_MAX);
       long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
       if (connections.cutLinks().remove(node)) {
         LOG.info("The link to {} carries large packets again", node);
       }
-      return new Measurement(millis, decode(echo, Echo.class).latencies());
+      return new Measurement(List.of(millis), decode(echo, Echo.class).latencies());
     } catch (IOException failure) {
-      if (overtaken.get() >= OVERTAKEN_MAX && connections.cutLinks().add(node)) {
+      boolean isOnePacket = probe.padding().length() == packetBytes;
+      if (isOnePacket && overtaken.get() >= OVERTAKEN_MAX && connections.cutLinks().add(node)) {
         LOG.warn(
             "The link to {} carries small packets, but loses those of {} bytes. Herald treats it as"
                 + " cut until they arrive again. Check the MTU of both machines and of the network"
                 + " between them",
             node,
-            padding.length());
+            packetBytes);
       }
       throw failure;
     }
@@ -177,8 +226,8 @@ public final class LinkProbes {
       return BytesValue.getDefaultInstance();
     }
     Probe probe = decode(request, Probe.class);
-    if (probe.isUrgent()) {
-      isRequested.set(true);
+    if (probe.request() != Request.NOTHING) {
+      requests.put(probe.from(), probe.request());
     }
     return encode(new Echo(latencies(), probe.padding()));
   }

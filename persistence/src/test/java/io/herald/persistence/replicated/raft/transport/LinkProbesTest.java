@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.raft.transport.LinkProbes.Request;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -54,7 +55,7 @@ class LinkProbesTest {
     Await.until(
         what,
         () -> {
-          probes.round(Set.of(other), true);
+          probes.round(self, Set.of(other), Request.ROUND_TRIPS);
           return condition.get();
         });
   }
