@@ -126,7 +126,7 @@ final class LeaderMonitor {
       } else {
         onSlow(
             isDiskSlowest,
-            "a commit takes %d ms here, and %d ms on %s"
+            "by the last probes, a commit would take %d ms here and %d ms on %s"
                 .formatted(ownMillis, best.commitMillis().orElseThrow(), better.get(0)));
         transfers.yieldTo(replica, better, "that node commits much faster than this one");
       }

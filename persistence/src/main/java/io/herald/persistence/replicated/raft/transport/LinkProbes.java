@@ -153,20 +153,21 @@ public final class LinkProbes {
     for (Endpoint node : peers) {
       boolean isCut = connections.cutLinks().contains(node);
       if ((isDue || isCut) && pendingSinceNanos.putIfAbsent(node, System.nanoTime()) == null) {
-        boolean isLoaded =
-            received.containsValue(Request.LOADED_ROUND_TRIPS)
-                && !received.containsKey(node)
-                && !isCut;
+        int bytes = isCut ? packetBytes : probeBytes(node, own, received);
         var unused =
             connections
-                .async(
-                    () ->
-                        measure(
-                            node,
-                            new Probe(self, own, padding(isLoaded ? LOAD_BYTES : packetBytes))))
+                .async(() -> measure(node, new Probe(self, own, padding(bytes))))
                 .whenComplete((result, failure) -> onMeasured(node, result));
       }
     }
+  }
+
+  /** A node that suspects its own links sends less, because its probes compete with its entries. */
+  private int probeBytes(Endpoint node, Request own, Map<Endpoint, Request> received) {
+    if (received.containsValue(Request.LOADED_ROUND_TRIPS) && !received.containsKey(node)) {
+      return LOAD_BYTES;
+    }
+    return own == Request.LOADED_ROUND_TRIPS ? LOAD_BYTES / 4 : packetBytes;
   }
 
   /** The result is null if the probe has failed. */
