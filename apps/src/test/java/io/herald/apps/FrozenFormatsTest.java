@@ -69,6 +69,7 @@ class FrozenFormatsTest {
       persistence.replicated.raft.ReplicaComparison$Piece
       persistence.replicated.raft.ReplicaStateMachine$Snapshot
       persistence.replicated.raft.transport.StatusExchange$Poll
+      persistence.replicated.raft.transport.StatusExchange$Report
       tools.source.FilePosition
       """;
 

@@ -43,13 +43,17 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -281,6 +285,37 @@ class GossipTest {
     assertThat(started).allMatch(node -> node.gossipSystems.size() == 1);
   }
 
+  @Test
+  @Tag("long")
+  void theRoundsOfGossipPauseUntilAChangeIsLost() throws IOException {
+    TestedNode one = new TestedNode(0);
+    TestedNode two = new TestedNode(1);
+    awaitOneAkkaCluster(one, two);
+    AtomicInteger rounds = new AtomicInteger();
+    BlockingQueue<Integer> samples = new LinkedBlockingQueue<>();
+    repeat(one.gossip(), Duration.ofSeconds(1), rounds::incrementAndGet); // pauses like the rounds
+    repeat(one.gossip(), Duration.ofMillis(900), () -> samples.add(rounds.get()));
+    Await.until("the rounds pause", () -> roundsInFourSamples(samples) == 0);
+
+    two.link(two.gossip(), one.address, Blackhole$.MODULE$);
+    two.register("orders");
+    Await.until("the rounds resume", () -> roundsInFourSamples(samples) > 1);
+    assertThat(one.lookup.topics()).isEmpty();
+    heal();
+    awaitListed("orders", two, one);
+  }
+
+  private static void repeat(akka.actor.ActorSystem system, Duration pause, Runnable task) {
+    var unused = system.scheduler().scheduleWithFixedDelay(pause, pause, task, system.dispatcher());
+  }
+
+  private static int roundsInFourSamples(BlockingQueue<Integer> samples) {
+    samples.clear();
+    Await.until("the timer runs", () -> samples.size() >= 4);
+    List<Integer> taken = List.copyOf(samples);
+    return taken.get(3) - taken.get(0);
+  }
+
   private void cut(TestedNode node, TestedNode... others) {
     for (TestedNode other : others) {
       cutLinks.add(List.of(node.address, other.address));
@@ -394,14 +429,17 @@ class GossipTest {
     }
 
     private void link(String other, ThrottleMode mode) {
-      for (var each : List.of(system.classicSystem(), gossip())) {
-        var provider = (RemoteActorRefProvider) ((ExtendedActorSystem) each).provider();
-        Address target = NodeActors.address(provider.getDefaultAddress(), Endpoint.parse(other));
-        var unused =
-            provider
-                .transport()
-                .managementCommand(new SetThrottle(target, Direction.Both$.MODULE$, mode));
-      }
+      link(system.classicSystem(), other, mode);
+      link(gossip(), other, mode);
+    }
+
+    void link(akka.actor.ActorSystem from, String other, ThrottleMode mode) {
+      var provider = (RemoteActorRefProvider) ((ExtendedActorSystem) from).provider();
+      Address target = NodeActors.address(provider.getDefaultAddress(), Endpoint.parse(other));
+      var unused =
+          provider
+              .transport()
+              .managementCommand(new SetThrottle(target, Direction.Both$.MODULE$, mode));
     }
 
     void crash() {

@@ -24,6 +24,7 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.Obstacle;
 import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
@@ -233,6 +234,11 @@ final class Delivery {
 
   List<Subscriber> consumers() {
     return outboxes.consumers();
+  }
+
+  /** The messages exchanged with a consumer, which must exist. */
+  MessageCounts messages(long consumer) {
+    return outboxes.get(consumer).messages;
   }
 
   /** Returns the counters that a consumer's node compares with its own. */

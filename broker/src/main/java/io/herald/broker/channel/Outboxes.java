@@ -14,6 +14,7 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.cluster.routing.MessageCounts;
 import io.herald.protocol.message.Headers;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -82,7 +83,8 @@ final class Outboxes {
     Outbox outbox = outboxes.get(consumer);
     return outbox == null
         ? new ChannelProtocol.Checked(0, false)
-        : new ChannelProtocol.Checked(outbox.sentCount, outbox.settlements == settlementsSent);
+        : new ChannelProtocol.Checked(
+            outbox.messages.sent(), outbox.messages.received() == settlementsSent);
   }
 
   /** Sends a final message to all consumers. */
@@ -128,7 +130,7 @@ final class Outboxes {
 
   /** Counts a settlement, which reports the bytes written to the socket since the last one. */
   void settled(Outbox outbox, long writtenBytes) {
-    outbox.settlements++;
+    outbox.messages.onReceived();
     outbox.written(writtenBytes);
     ledger.hold(outbox.id, outbox.isOverfull());
   }
@@ -193,8 +195,7 @@ final class Outboxes {
     private long countedBytes; // see DeliveryMemory
     private boolean held;
     boolean mayGiveUp; // see GiveUps
-    private long sentCount;
-    private long settlements;
+    final MessageCounts messages;
 
     private Outbox(
         Subscriber consumer, int partition, LongConsumer delivered, DeliveryMemory memory) {
@@ -202,6 +203,7 @@ final class Outboxes {
       this.partition = partition;
       this.consumer = consumer;
       this.id = consumer.id();
+      this.messages = MessageCounts.ofChannel(id, partition);
       this.connection = consumer.connection();
       this.isLocal = consumer.isLocal();
       this.headers = consumer.headers();
@@ -241,7 +243,7 @@ final class Outboxes {
 
     /** Sends a message to the consumer and counts it, so that a lost message can be detected. */
     void tell(ConnectionMessage message) {
-      sentCount++;
+      messages.onSent();
       connection.tell(message);
     }
 
@@ -256,6 +258,7 @@ final class Outboxes {
     }
 
     private void release() {
+      messages.close();
       written(unwrittenBytes);
     }
 

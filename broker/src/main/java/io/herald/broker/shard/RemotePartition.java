@@ -26,6 +26,8 @@ import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
 import io.herald.broker.api.Subscriber;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.routing.MessageCounts;
+import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -133,7 +135,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     } else if (command instanceof Subscribe subscribe) {
       getContext()
           .spawnAnonymous(
-              RemoteConsumer.create(settings.checkInterval(), index, partition, subscribe),
+              RemoteConsumer.create(settings.subscribeRetry(), index, partition, subscribe),
               DispatcherSelector.sameAsParent());
     } else if (command == AppendTick.INSTANCE) {
       onTick();
@@ -218,8 +220,9 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
   /**
    * Connects a local client to a channel on another node, forwarding messages in both directions.
    * It also detects messages lost between the nodes, such as a RDY whose loss would stall the
-   * consumer forever. Both ends count messages and compare the counts. If they differ, the client's
-   * connection resubscribes, and in-flight messages are redelivered.
+   * consumer forever. Both ends count messages, and compare the counts whenever {@link RemoteWatch}
+   * finds a difference between the two nodes. If they differ, the client's connection resubscribes,
+   * and in-flight messages are redelivered.
    *
    * <pre>
    *            ◄── Subscribed, Deliver, … ──               ◄── the same ──
@@ -231,8 +234,10 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
    * preserve order. This actor therefore accepts three message types.
    */
   static final class RemoteConsumer extends AbstractOnMessageBehavior<Object> {
-    private enum Tick {
-      INSTANCE
+    private enum Event {
+      UNCONFIRMED,
+      UNBALANCED,
+      CHANNEL_GONE
     }
 
     private final int index;
@@ -240,15 +245,15 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     private final Subscribe subscription;
     private final ActorRef<ConnectionMessage> connection;
     private final long id;
+    private final MessageCounts messages;
+    private final TimerScheduler<Object> timers;
     private ActorRef<ChannelProtocol.Command> channel; // null until subscribed
-    private long settlements;
-    private long received; // messages from the channel
     private boolean hasEnded; // the connection has been notified
 
     private RemoteConsumer(
         ActorContext<Object> context,
         TimerScheduler<Object> timers,
-        Duration checkInterval,
+        Duration subscribeRetry,
         int index,
         ActorRef<PartitionProtocol.Command> partition,
         Subscribe subscribe) {
@@ -259,16 +264,18 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
       this.partition = partition;
       this.connection = consumer.connection();
       this.id = consumer.id();
+      this.messages = MessageCounts.ofConsumer(id, index);
+      this.timers = timers;
       this.subscription =
           new Subscribe(
               subscribe.channel(), subscribe.partition(), consumer.at(context.getSelf().narrow()));
       context.watch(connection);
       partition.tell(subscription);
-      timers.startTimerWithFixedDelay(Tick.INSTANCE, checkInterval);
+      timers.startTimerWithFixedDelay(Event.UNCONFIRMED, subscribeRetry);
     }
 
     static Behavior<Object> create(
-        Duration checkInterval,
+        Duration subscribeRetry,
         int index,
         ActorRef<PartitionProtocol.Command> partition,
         Subscribe subscribe) {
@@ -277,7 +284,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
               Behaviors.withTimers(
                   timers ->
                       new RemoteConsumer(
-                          context, timers, checkInterval, index, partition, subscribe)));
+                          context, timers, subscribeRetry, index, partition, subscribe)));
     }
 
     /** Makes the connection resubscribe, regardless of why this actor stopped. */
@@ -285,8 +292,13 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     public Behavior<Object> onSignal(Signal signal) {
       if (signal instanceof Terminated) { // the connection
         return ended();
-      } else if (signal == PostStop.instance() && !hasEnded) {
-        connection.tell(new ChannelMoved(index, getContext().getSelf().narrow()));
+      } else if (signal == PostStop.instance()) {
+        if (channel != null) {
+          RemoteWatch.unwatch(getContext(), channel);
+        }
+        if (!hasEnded) {
+          connection.tell(new ChannelMoved(index, getContext().getSelf().narrow()));
+        }
       }
       return Behaviors.unhandled();
     }
@@ -304,18 +316,24 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
       } else if (message instanceof ConnectionMessage fromChannel) {
         return onChannelMessage(fromChannel);
       } else if (message instanceof ChannelProtocol.Checked checked) {
-        boolean isComplete = checked.isComplete() && checked.told() == received;
+        boolean isComplete = checked.isComplete() && checked.told() == messages.received();
         return isComplete ? this : Behaviors.stopped();
-      } else if (message == Tick.INSTANCE) {
-        onTick();
+      } else if (message == Event.UNCONFIRMED) {
+        partition.tell(subscription);
         return this;
+      } else if (message == Event.UNBALANCED) {
+        channel.tell(
+            new ChannelProtocol.Check(id, messages.sent(), getContext().getSelf().narrow()));
+        return this;
+      } else if (message == Event.CHANNEL_GONE) {
+        return Behaviors.stopped();
       }
       throw new AssertionError("unhandled " + message);
     }
 
     private Behavior<Object> onCommand(ChannelProtocol.Command command) {
       if (command instanceof ChannelProtocol.Settle) {
-        settlements++;
+        messages.onSent();
       }
       if (channel != null) {
         channel.tell(command);
@@ -328,7 +346,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
           || message instanceof SettleFailed
           || message instanceof ReadySet
           || message instanceof MoreWaits) {
-        received++;
+        messages.onReceived();
         connection.tell(message);
       } else if (message instanceof Subscribed subscribed) {
         return onSubscribed(subscribed);
@@ -349,20 +367,16 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
      */
     private Behavior<Object> onSubscribed(Subscribed subscribed) {
       if (channel != null) {
-        boolean isUnused = settlements == 0 && channel.equals(subscribed.channel());
+        boolean isUnused = messages.sent() == 0 && channel.equals(subscribed.channel());
         return isUnused ? this : Behaviors.stopped();
       }
       channel = subscribed.channel();
+      timers.cancel(Event.UNCONFIRMED);
+      ActorRef<Object> self = getContext().getSelf();
+      RemoteWatch.watchWith(
+          getContext(), channel, Event.CHANNEL_GONE, messages, () -> self.tell(Event.UNBALANCED));
       connection.tell(new Subscribed(index, getContext().getSelf().narrow()));
       return this;
-    }
-
-    private void onTick() {
-      if (channel == null) {
-        partition.tell(subscription);
-      } else {
-        channel.tell(new ChannelProtocol.Check(id, settlements, getContext().getSelf().narrow()));
-      }
     }
   }
 }

@@ -10,14 +10,14 @@ import java.time.Duration;
  * @param lateAnswers time to wait for late replies from a node that may be dead
  * @param windowBytes maximum total size of in-flight appends per partition
  * @param windowCount maximum number of in-flight appends per partition
- * @param checkInterval interval between checks for lost messages
+ * @param subscribeRetry the retry interval for an unconfirmed subscription
  */
 record RemoteSettings(
     Duration appendDeadline,
     Duration lateAnswers,
     long windowBytes,
     int windowCount,
-    Duration checkInterval) {
+    Duration subscribeRetry) {
 
   static RemoteSettings of(Config system) {
     Config remote = system.getConfig("herald.remote");
@@ -26,6 +26,6 @@ record RemoteSettings(
         remote.getDuration("late-answers"),
         remote.getBytes("append-window-bytes"),
         remote.getInt("append-window-count"),
-        remote.getDuration("check-interval"));
+        remote.getDuration("subscribe-retry"));
   }
 }

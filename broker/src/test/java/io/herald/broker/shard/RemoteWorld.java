@@ -16,6 +16,7 @@ import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 
 /** A partition on one node, and a second node that joins it over TCP. Both run in this JVM. */
 final class RemoteWorld implements AutoCloseable {
@@ -38,7 +39,7 @@ final class RemoteWorld implements AutoCloseable {
       }
       """;
 
-  private static final Duration WATCH_TIMEOUT = Duration.ofSeconds(12);
+  private static final Duration WATCH_TIMEOUT = Duration.ofSeconds(1);
 
   /** The node with the partition. */
   final PartitionWorld owner;
@@ -88,6 +89,7 @@ final class RemoteWorld implements AutoCloseable {
   /** Silently disconnects the other node. */
   void cutOffOther() {
     shutTransport(other);
+    RemoteWatch.useHeartbeats(owner.kit.system(), List::of);
   }
 
   /** Silently disconnects the owner's node. */

@@ -5,6 +5,8 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -54,6 +56,19 @@ final class GossipRules {
 
     boolean lists(long member) {
       return counters.containsKey(member);
+    }
+
+    /** The counters in the order of their UIDs. Only they change with every heartbeat. */
+    List<Long> counterValues() {
+      return List.copyOf(new TreeMap<>(counters).values());
+    }
+
+    /** This status with other {@link #counterValues}; missing ones are 0. */
+    Status withCounters(List<Long> values) {
+      Map<Long, Long> replaced = new TreeMap<>(counters);
+      Iterator<Long> next = values.iterator();
+      replaced.replaceAll((member, old) -> next.hasNext() ? next.next() : 0);
+      return new Status(uid, lowest, replaced);
     }
   }
 

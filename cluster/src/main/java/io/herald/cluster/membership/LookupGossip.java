@@ -10,6 +10,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
+import io.herald.cluster.runtime.TicklessScheduler;
 import io.herald.config.Endpoint;
 import java.time.Duration;
 import java.util.HashSet;
@@ -26,12 +27,18 @@ import org.slf4j.LoggerFactory;
  * Runs Akka Cluster, which gossips the lookup registry, and carries out the {@link GossipRules}. An
  * actor system can join only one cluster in its life, so Akka Cluster has a dedicated one: the
  * gossip system. It restarts without affecting clients or the local copy of the registry.
+ *
+ * <p>A round of gossip costs 45 bytes per part of the registry, even if nothing has changed. The
+ * rounds therefore slow down while the heartbeats show that all nodes have the same state.
  */
 final class LookupGossip {
   private static final Logger LOG = LoggerFactory.getLogger(LookupGossip.class);
 
   /** How long a restart waits for the previous system to stop, or after a failed start. */
   private static final Duration RESTART_DELAY_MAX = Duration.ofSeconds(10);
+
+  /** The time between two rounds of gossip while the nodes are in sync. */
+  private static final Duration IDLE_ROUND = Duration.ofMinutes(1);
 
   private final ActorSystem node;
   private final Duration failureAfter;
@@ -67,9 +74,10 @@ final class LookupGossip {
    * Applies the rules, without blocking.
    *
    * @param contacts the nodes with which this one has two-way contact, by {@code host:port}
+   * @param isInSync whether all of them have this node's registry and members
    * @param now monotonic nanoseconds
    */
-  synchronized void step(Map<String, GossipRules.Status> contacts, long now) {
+  synchronized void step(Map<String, GossipRules.Status> contacts, boolean isInSync, long now) {
     if (isClosed) {
       return;
     }
@@ -82,8 +90,26 @@ final class LookupGossip {
       if (rules == null) {
         rules = new GossipRules(id(cluster.selfMember()), failureAfter, now);
       }
-      execute(rules.plan(members(cluster), contacts, now), cluster);
+      GossipRules.Plan plan = rules.plan(members(cluster), contacts, now);
+      if (cluster.system().scheduler() instanceof TicklessScheduler timers) {
+        timers.slowDown(isInSync && isSteady(plan, cluster) ? IDLE_ROUND : Duration.ZERO);
+      }
+      execute(plan, cluster);
     }
+  }
+
+  /** Whether Akka has no member to admit or remove. */
+  private static boolean isSteady(GossipRules.Plan plan, Cluster cluster) {
+    int count = 0;
+    for (Member member : cluster.state().getMembers()) {
+      if (!member.status().equals(MemberStatus.up())) {
+        return false;
+      }
+      count++;
+    }
+    return plan instanceof GossipRules.Stay stay
+        && stay.alive().size() == count - 1
+        && cluster.state().getUnreachable().isEmpty();
   }
 
   private void execute(GossipRules.Plan plan, Cluster cluster) {

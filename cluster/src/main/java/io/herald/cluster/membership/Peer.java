@@ -31,6 +31,7 @@ final class Peer {
   private static final Duration PROBE_TIMEOUT = Duration.ofMinutes(1);
 
   private final ActorRef<Peers.Command> actor;
+  private final Heartbeats heartbeats;
   private final long timeoutNanos;
   private final boolean isSeed;
 
@@ -64,6 +65,7 @@ final class Peer {
       long now) {
     this.timeoutNanos = timeout.toNanos();
     this.actor = actor;
+    this.heartbeats = new Heartbeats(timeout, now);
     this.isSeed = isSeed;
     this.profile = before;
     this.heardAt = now;
@@ -71,6 +73,10 @@ final class Peer {
 
   ActorRef<Peers.Command> actor() {
     return actor;
+  }
+
+  Heartbeats heartbeats() {
+    return heartbeats;
   }
 
   boolean isSeed() {

@@ -42,15 +42,17 @@ import org.slf4j.event.Level;
 
 /**
  * Maintains the list of nodes. The list decides nothing, so it needs no consensus, and no node ever
- * stops because of another. Each node greets all known nodes twice a second, lists those that greet
- * it, and keeps retrying those that do not respond.
+ * stops because of another. Each node sends a {@link Heartbeat} to all known nodes once a second,
+ * lists those whose heartbeats arrive, and keeps retrying those that do not respond. A heartbeat
+ * carries the sender's state, a {@link Greeting}, only until the receiver has confirmed its
+ * version.
  *
  * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, from a replicated
- * store, and from the previous run ({@link KnownMembers}). The greetings also drive {@link
- * LookupGossip}.
+ * store, and from the previous run ({@link KnownMembers}). The heartbeats also drive {@link
+ * LookupGossip} and {@link io.herald.cluster.routing.RemoteWatch}.
  *
  * <p>This actor has its own thread, and messages to it have their own queue and connection, so a
- * greeting never waits behind data.
+ * heartbeat never waits behind data.
  */
 final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
@@ -65,10 +67,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How often the gossip rules are applied during that time. */
   private static final Duration TICK = Duration.ofMillis(100);
 
+  /** How often this node looks for changes of its own state, and for silent nodes. */
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
-
-  /** The number of missed greetings after which a node is considered unreachable, at least. */
-  private static final int GREETINGS_PER_FAILURE = 3;
 
   /** How long startup waits for nodes that accept connections but have not responded yet. */
   private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
@@ -89,13 +89,33 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   sealed interface Command {}
 
   /**
-   * The state of a node, sent periodically and after changes.
+   * A sign of life. It counts only if the receiver has this version of the sender's greeting.
+   *
+   * @param address the sender's
+   * @param version that of the sender's latest greeting for this receiver
+   * @param seen that of the receiver's greeting that the sender has; 0 if it has none
+   * @param counters see {@link GossipRules.Status#counterValues}
+   * @param greeting empty once the receiver has confirmed the version
+   * @param padding fills a packet, to reveal a link that loses only large ones
+   */
+  record Heartbeat(
+      String address,
+      long version,
+      long seen,
+      List<Long> counters,
+      Optional<Greeting> greeting,
+      Optional<String> padding)
+      implements Command, NodeMessage {}
+
+  /**
+   * The state of a node, which does not change while the cluster is idle.
    *
    * @param version the Herald version
    * @param agreement the settings that must be the same on all nodes
    * @param hears the addresses of the nodes that the sender receives greetings from
    * @param seenRun the receiver's incarnation as known to the sender; 0 if unknown
-   * @param gossip the state of the sender's gossip system
+   * @param gossip the state of the sender's gossip system, whose counters are in the heartbeat
+   * @param registry a checksum of the sender's registry
    * @param isSyncing whether the sender's startup is waiting for the registry
    * @param checksums those of the sender's registry; empty unless the receiver is syncing
    * @param usage what the sender uses of publish limits; empty unless the store is shared
@@ -110,12 +130,12 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       List<String> hears,
       long seenRun,
       GossipRules.Status gossip,
+      long registry,
       boolean isSyncing,
       List<Long> checksums,
       List<PublishUsage> usage,
       boolean isUnsettled,
-      Optional<DataSettings> settings)
-      implements Command, NodeMessage {}
+      Optional<DataSettings> settings) {}
 
   /** Travels with the data, to open that connection early and to reveal if it alone is stuck. */
   record DataProbe(String address) implements Command, NodeMessage {}
@@ -201,8 +221,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     this.failureAfter = setup.settings().cluster().clusterFailureAfter();
     this.listedFor = setup.settings().lookup().inactiveProducerTimeout();
     this.greetingInterval =
-        Collections.min(
-            List.of(failureAfter.dividedBy(GREETINGS_PER_FAILURE), GREETING_INTERVAL_MAX));
+        Collections.min(List.of(Heartbeats.interval(failureAfter), GREETING_INTERVAL_MAX));
     this.directory = setup.settings().node().dataPath();
     this.former = KnownMembers.moved(directory, setup.self());
     this.remembered = KnownMembers.read(directory);
@@ -253,8 +272,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     long nanos = System.nanoTime();
     now += Math.min(nanos - steppedAt, STEP_MAX.toNanos());
     steppedAt = nanos;
-    if (command instanceof Greeting greeting) {
-      onGreeting(greeting);
+    if (command instanceof Heartbeat heartbeat) {
+      onHeartbeat(heartbeat);
     } else if (command instanceof DataProbe probe) {
       Optional.ofNullable(peers.get(probe.address())).ifPresent(peer -> peer.probed(now));
     } else if (command instanceof Leaving leaving) {
@@ -282,11 +301,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     return this;
   }
 
-  private void onGreeting(Greeting greeting) {
-    Peer peer = add(greeting.from().address(), false, null);
-    boolean wasKnown = peer.isListed();
+  private void onHeartbeat(Heartbeat heartbeat) {
+    Peer peer = add(heartbeat.address(), false, null);
+    Optional<Greeting> known = peer.heartbeats().receive(heartbeat);
+    if (known.isEmpty()) {
+      return; // this node's next heartbeat reveals the missing version
+    }
+    Greeting greeting = known.get();
     boolean wasHeard = isHeard(peer);
-    boolean wasReachable = isReachable(peer);
     String differences = ClusterAgreement.differences(greeting.agreement(), configured);
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
@@ -297,36 +319,43 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         publish();
       }
     } else {
-      if (!wasHeard
-          || greeting.isSyncing()
-          || !greeting.gossip().hasSameMembers(peer.greeting().gossip())) {
-        changedAt = now;
-      }
-      boolean isNew = peer.greeted(greeting, now);
-      if (!setup.synced().isDone()) {
-        peer.allowForStartup();
-      }
-      if (peer.takeProbe(now)) {
-        probe(greeting.from().address());
-      }
-      greeting.hears().forEach(address -> add(address, false, null));
-      setup.usage().get().ifPresent(it -> it.received(greeting.from().address(), greeting.usage()));
-      if (isNew) {
-        LOG.info("{} {}", describe(greeting), wasKnown ? "has restarted" : "has joined");
-        unreachable.remove(greeting.from().address());
-      }
-      if (isNew || wasReachable != isReachable(peer)) {
-        publish();
-      }
-      if (isReachable(peer)) {
-        awaited.remove(greeting.from().address());
-      }
+      accept(peer, greeting);
     }
     // Respond immediately if the peer does not know yet that this incarnation hears it.
     if (greeting.seenRun() != setup.self().incarnation() || (!wasHeard && isHeard(peer))) {
       greet(peer);
     }
     advanceStartup();
+  }
+
+  private void accept(Peer peer, Greeting greeting) {
+    String address = greeting.from().address();
+    boolean wasKnown = peer.isListed();
+    boolean wasReachable = isReachable(peer);
+    if (!isHeard(peer)
+        || greeting.isSyncing()
+        || !greeting.gossip().hasSameMembers(peer.greeting().gossip())) {
+      changedAt = now;
+    }
+    boolean isNew = peer.greeted(greeting, now);
+    if (!setup.synced().isDone()) {
+      peer.allowForStartup();
+    }
+    if (peer.takeProbe(now)) {
+      probe(address);
+    }
+    greeting.hears().forEach(other -> add(other, false, null));
+    setup.usage().get().ifPresent(it -> it.received(address, greeting.usage()));
+    if (isNew) {
+      LOG.info("{} {}", describe(greeting), wasKnown ? "has restarted" : "has joined");
+      unreachable.remove(address);
+    }
+    if (isNew || wasReachable != isReachable(peer)) {
+      publish();
+    }
+    if (isReachable(peer)) {
+      awaited.remove(address);
+    }
   }
 
   private Map<String, String> agreement() {
@@ -506,14 +535,22 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       return false; // a node that knows no other needs no gossip system
     }
     Map<String, GossipRules.Status> contacts = new HashMap<>();
-    peers.forEach(
-        (address, peer) -> {
-          if (isInSameCluster(peer)) {
-            contacts.put(ClusterView.endpoint(address), peer.greeting().gossip());
-          }
-        });
-    setup.gossip().step(contacts, now);
+    boolean isInSync = now - changedAt >= CHANGING.toNanos();
+    for (Peer peer : peers.values()) {
+      if (isInSameCluster(peer)) {
+        Greeting its = peer.greeting();
+        contacts.put(
+            ClusterView.endpoint(its.from().address()),
+            its.gossip().withCounters(peer.heartbeats().counters()));
+        isInSync &= its.registry() == registryChecksum() && its.gossip().hasSameMembers(before);
+      }
+    }
+    setup.gossip().step(contacts, isInSync, now);
     return !setup.gossip().status().hasSameMembers(before);
+  }
+
+  private long registryChecksum() {
+    return setup.lookup().checksums().stream().reduce(0L, (sum, range) -> 31 * sum + range);
   }
 
   private void compareSettings() {
@@ -583,25 +620,27 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     peers.values().forEach(this::greet);
   }
 
+  /** Sends a heartbeat if one is due, or if the peer lacks this node's current state. */
   private void greet(Peer peer) {
-    List<String> hears = heard().stream().map(each -> each.from().address()).toList();
-    peer.actor()
-        .tell(
-            new Greeting(
-                setup.self(),
-                HeraldVersion.HERALD_VERSION,
-                agreement(),
-                setup.profile().get(),
-                hears,
-                peer.seenRun(),
-                setup.gossip().status(),
-                !setup.synced().isDone(),
-                isHeard(peer) && peer.greeting().isSyncing()
-                    ? setup.lookup().checksums()
-                    : List.of(),
-                setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of()),
-                !setup.isSettled().getAsBoolean(),
-                setup.shared().settings()));
+    GossipRules.Status gossip = setup.gossip().status();
+    var greeting =
+        new Greeting(
+            setup.self(),
+            HeraldVersion.HERALD_VERSION,
+            agreement(),
+            setup.profile().get(),
+            heard().stream().map(each -> each.from().address()).toList(),
+            peer.seenRun(),
+            gossip.withCounters(List.of()),
+            registryChecksum(),
+            !setup.synced().isDone(),
+            isHeard(peer) && peer.greeting().isSyncing() ? setup.lookup().checksums() : List.of(),
+            setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of()),
+            !setup.isSettled().getAsBoolean(),
+            setup.shared().settings());
+    peer.heartbeats()
+        .next(greeting, gossip.counterValues(), isReachable(peer), now)
+        .ifPresent(peer.actor()::tell);
   }
 
   /** The latest greetings of the nodes that this one hears. */

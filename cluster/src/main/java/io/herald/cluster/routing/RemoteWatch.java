@@ -21,22 +21,31 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Death watch for actors on other nodes. Akka death watch would quarantine an unresponsive node,
- * which then cannot reconnect without a restart. Here a timeout only notifies the watchers, who may
- * watch the same actor again.
+ * which then cannot reconnect without a restart. Here an unreachable node only causes notices to
+ * the watchers, who may watch the same actor again. The node's heartbeats decide who is reachable.
  *
- * <p>Each node has one of these actors. It asks its counterpart to watch the actor locally, and
- * pings it while there are such watches. Both ends count their messages; if one was lost, or the
- * other node has restarted, all watches are sent again in a new session.
+ * <p>Each node has one of these actors, which asks its counterpart to watch the actor locally.
+ * Messages between nodes can be lost, so the two compare their counts while there are watches. If
+ * one of their own was lost, or the other node has restarted, all watches are sent again in a new
+ * session. They also compare the sums of the {@link MessageCounts} that come with watches.
  */
 public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Command> {
   private static final String NAME = "herald-remote-watch";
 
-  /** Pings are counted instead of time, so that a pause of this node is not held against others. */
-  private static final int PINGS_PER_TIMEOUT = 4;
+  /** Ticks are counted instead of time, so that a pause of this node is not held against others. */
+  private static final Duration TICK = Duration.ofMillis(250);
+
+  /** After a pause of this node, the others need a moment to hear it again. */
+  private static final int UNREACHABLE_TICKS_MAX = 1;
+
+  private static final int TICKS_PER_COMPARISON = 20;
 
   private static final int PATHS_PER_MESSAGE = 500;
 
@@ -46,7 +55,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
 
   private record Remove(ActorRef<?> target, ActorRef<?> watcher) implements Command {}
 
-  private record Notice(Runnable stopped, Runnable silent) {}
+  private record Notice(
+      Runnable stopped, Runnable silent, LongSupplier balance, Runnable unbalanced) {}
 
   /** Follows the commands that were in the mailbox, so that their paths share messages. */
   private enum Flush implements Command {
@@ -69,9 +79,9 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private record Stopped(String node, long session, List<String> paths)
       implements Command, NodeMessage {}
 
-  private record Ping(String node, long session, long watches) implements Command, NodeMessage {}
+  private record Compare(String node, long session, long watches) implements Command, NodeMessage {}
 
-  private record Pong(String node, long session, boolean hasAllWatches, long stops)
+  private record Counts(String node, long session, boolean hasAllWatches, long stops, long balance)
       implements Command, NodeMessage {}
 
   /** This node's watches of actors on one other node. */
@@ -81,7 +91,16 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     long session = ThreadLocalRandom.current().nextLong();
     long watches;
     long stops;
-    int unansweredPings;
+    long ticks;
+    int unreachableTicks; // in a row
+
+    Stream<Notice> notices() {
+      return noticesByPath.values().stream().flatMap(notices -> notices.values().stream());
+    }
+
+    long balance() {
+      return notices().mapToLong(notice -> notice.balance().getAsLong()).sum();
+    }
   }
 
   /** Another node's watches of actors on this node. */
@@ -94,19 +113,19 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   }
 
   private final TimerScheduler<Command> timers;
-  private final Duration pingInterval;
+  private final long graceTicks;
   private final ActorRefResolver refs;
   private final String self;
   private final Map<String, Outgoing> outgoing = new HashMap<>();
   private final Map<String, Incoming> incoming = new HashMap<>();
   private boolean isFlushing;
-  private Supplier<List<Address>> reachable = List::of;
+  private Predicate<String> isReachable = node -> true;
 
   private RemoteWatch(
       ActorContext<Command> context, TimerScheduler<Command> timers, Duration timeout) {
     super(context);
     this.timers = timers;
-    this.pingInterval = timeout.dividedBy(PINGS_PER_TIMEOUT);
+    this.graceTicks = timeout.dividedBy(TICK);
     this.refs = ActorRefResolver.get(context.getSystem());
     this.self = context.getSystem().address().toString();
   }
@@ -114,7 +133,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   /**
    * Starts this node's actor, off the event loops so that a busy broker does not delay it.
    *
-   * @param timeout how long a node may be silent before its actors count as stopped
+   * @param timeout how long after the first watch the heartbeats may take to reach a node
    */
   public static void start(ActorSystem<?> system, Duration timeout) {
     Behavior<Command> behavior =
@@ -124,11 +143,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
         system, behavior, NAME, Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
   }
 
-  /**
-   * Exempts reachable nodes from the timeout; call it after {@link #start}. Pings must stay in
-   * order with the other messages, so they wait behind data, and cannot tell a busy node from a
-   * lost one.
-   */
+  /** Sets the source of the reachable nodes; call it after {@link #start}. Until then, all are. */
   public static void useHeartbeats(ActorSystem<?> system, Supplier<List<Address>> reachable) {
     on(system, system.address().toString()).tell(new UseHeartbeats(reachable));
   }
@@ -145,15 +160,37 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   public static <T> void watchWith(
       ActorContext<T> context, ActorRef<?> target, T stopped, T silent) {
     ActorRef<T> watcher = context.getSelf();
+    watch(
+        context,
+        target,
+        stopped,
+        new Notice(() -> watcher.tell(stopped), () -> watcher.tell(silent), () -> 0, () -> {}));
+  }
+
+  /**
+   * Watches the other end of a subscription, which must do the same.
+   *
+   * @param unbalanced runs on another thread, at most every 5 s, while any subscription between the
+   *     two nodes has messages that are lost or in transit
+   */
+  public static <T> void watchWith(
+      ActorContext<T> context,
+      ActorRef<?> target,
+      T notice,
+      MessageCounts counts,
+      Runnable unbalanced) {
+    ActorRef<T> watcher = context.getSelf();
+    Runnable ended = () -> watcher.tell(notice);
+    watch(context, target, notice, new Notice(ended, ended, counts::balance, unbalanced));
+  }
+
+  private static <T> void watch(
+      ActorContext<T> context, ActorRef<?> target, T ifLocal, Notice ifRemote) {
     if (isLocal(target)) {
-      context.watchWith(target, stopped);
+      context.watchWith(target, ifLocal);
     } else {
       on(context.getSystem(), context.getSystem().address().toString())
-          .tell(
-              new Add(
-                  target,
-                  watcher,
-                  new Notice(() -> watcher.tell(stopped), () -> watcher.tell(silent))));
+          .tell(new Add(target, context.getSelf(), ifRemote));
     }
   }
 
@@ -191,18 +228,18 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     } else if (command instanceof Stopped stopped) {
       onStopped(stopped);
     } else if (command instanceof UseHeartbeats use) {
-      reachable = use.reachable();
-    } else if (command instanceof Pong pong) {
-      onPong(pong);
+      isReachable =
+          node -> use.reachable().get().stream().map(Address::toString).anyMatch(node::equals);
+    } else if (command instanceof Counts counts) {
+      onCounts(counts);
     } else if (command == Tick.INSTANCE) {
       onTick();
     } else if (command instanceof Watch watch) {
       onWatch(watch);
     } else if (command instanceof LocalStop stop) {
       onLocalStop(stop.path());
-    } else if (command instanceof Ping ping) {
-      Incoming from = session(ping.node(), ping.session());
-      send(ping.node(), new Pong(self, from.session, from.watches == ping.watches(), from.stops));
+    } else if (command instanceof Compare compare) {
+      onCompare(compare);
     } else {
       throw new AssertionError("unhandled " + command);
     }
@@ -249,7 +286,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     to.unsent.add(path);
     flushSoon();
     if (!timers.isTimerActive(Tick.INSTANCE)) {
-      timers.startTimerWithFixedDelay(Tick.INSTANCE, pingInterval);
+      timers.startTimerWithFixedDelay(Tick.INSTANCE, TICK);
     }
   }
 
@@ -282,13 +319,15 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     }
   }
 
-  private void onPong(Pong pong) {
-    Outgoing to = outgoing.get(pong.node());
+  private void onCounts(Counts counts) {
+    Outgoing to = outgoing.get(counts.node());
     if (to == null) {
       return;
     }
-    to.unansweredPings = 0;
-    if (to.session == pong.session() && (!pong.hasAllWatches() || to.stops != pong.stops())) {
+    if (to.balance() + counts.balance() != 0) {
+      to.notices().forEach(notice -> notice.unbalanced().run());
+    }
+    if (to.session == counts.session() && (!counts.hasAllWatches() || to.stops != counts.stops())) {
       to.session++;
       to.watches = 0;
       to.stops = 0;
@@ -298,24 +337,36 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   }
 
   private void onTick() {
-    List<String> alive = reachable.get().stream().map(Address::toString).toList();
-    for (Map.Entry<String, Outgoing> node : outgoing.entrySet()) {
-      Outgoing to = node.getValue();
-      if (to.unansweredPings++ >= PINGS_PER_TIMEOUT && !alive.contains(node.getKey())) {
-        to.noticesByPath
-            .values()
-            .forEach(notices -> notices.values().forEach(notice -> notice.silent().run()));
-        to.noticesByPath.clear();
-      }
-    }
     outgoing.values().removeIf(to -> to.noticesByPath.isEmpty());
-    outgoing.forEach((node, to) -> send(node, new Ping(self, to.session, to.watches)));
+    outgoing.forEach(this::check);
     if (outgoing.isEmpty()) {
       timers.cancel(Tick.INSTANCE);
     }
   }
 
+  private void check(String node, Outgoing to) {
+    to.ticks++;
+    if (isReachable.test(node)) {
+      if (to.ticks % TICKS_PER_COMPARISON == 0 || to.unreachableTicks > 0) {
+        send(node, new Compare(self, to.session, to.watches));
+      }
+      to.unreachableTicks = 0;
+    } else if (++to.unreachableTicks > UNREACHABLE_TICKS_MAX && to.ticks > graceTicks) {
+      to.notices().forEach(notice -> notice.silent().run());
+      to.noticesByPath.clear();
+      to.ticks = 0; // the watchers may watch again at once
+    }
+  }
+
   // ---- the watched actor's node
+
+  private void onCompare(Compare compare) {
+    Incoming from = session(compare.node(), compare.session());
+    Outgoing back = outgoing.get(compare.node());
+    long balance = back == null ? 0 : back.balance();
+    boolean hasAll = from.watches == compare.watches();
+    send(compare.node(), new Counts(self, from.session, hasAll, from.stops, balance));
+  }
 
   private Incoming session(String node, long session) {
     Incoming from = incoming.get(node);

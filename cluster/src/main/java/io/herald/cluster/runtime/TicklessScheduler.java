@@ -8,6 +8,7 @@ import akka.actor.Scheduler;
 import akka.event.LoggingAdapter;
 import com.typesafe.config.Config;
 import java.io.Closeable;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
@@ -26,9 +27,12 @@ import scala.util.control.NoStackTrace;
  */
 @SuppressWarnings("deprecation") // Akka builds its fixed-rate timers on the deprecated method
 public final class TicklessScheduler extends AbstractScheduler implements Closeable {
+  private static final long SLOWED_FROM_NANOS = Duration.ofSeconds(1).toNanos();
+
   private final long tickNanos;
   private final ScheduledThreadPoolExecutor thread;
   private final Set<Timer> runOnClose = ConcurrentHashMap.newKeySet();
+  private volatile long pauseMinNanos;
 
   @SuppressWarnings("UnusedVariable") // Akka requires this signature
   public TicklessScheduler(Config config, LoggingAdapter log, ThreadFactory threads) {
@@ -40,19 +44,28 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
 
   @Override
   public Cancellable scheduleOnce(FiniteDuration delay, Runnable task, ExecutionContext on) {
-    return start(delay, new Timer(task, on, null));
+    return start(delay, new Timer(task, on, 0, null));
   }
 
   @Override
   public Cancellable schedule(
       FiniteDuration delay, FiniteDuration interval, Runnable task, ExecutionContext on) {
-    return start(delay, new Timer(task, on, due -> due + interval.toNanos()));
+    return start(delay, new Timer(task, on, interval.toNanos(), due -> due + interval.toNanos()));
   }
 
   @Override
   public Cancellable scheduleWithFixedDelay(
       FiniteDuration delay, FiniteDuration pause, Runnable task, ExecutionContext on) {
-    return start(delay, new Timer(task, on, due -> System.nanoTime() + pause.toNanos()));
+    return start(
+        delay, new Timer(task, on, pause.toNanos(), due -> System.nanoTime() + pause.toNanos()));
+  }
+
+  /**
+   * Makes the timers that repeat every second, or less often, skip their task until this time has
+   * passed since its last run. Zero restores their own intervals.
+   */
+  public void slowDown(Duration pauseMin) {
+    pauseMinNanos = pauseMin.toNanos();
   }
 
   private Timer start(FiniteDuration delay, Timer timer) {
@@ -87,12 +100,15 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
     final Runnable task;
     private final ExecutionContext executor;
     private final LongUnaryOperator nextDue; // null if it runs once
+    private final long intervalNanos;
+    private long ranNanos = System.nanoTime();
     long dueNanos;
     private Future<?> armed;
     private boolean hasEnded;
     private boolean isCanceled;
 
-    Timer(Runnable task, ExecutionContext executor, LongUnaryOperator nextDue) {
+    Timer(Runnable task, ExecutionContext executor, long intervalNanos, LongUnaryOperator nextDue) {
+      this.intervalNanos = intervalNanos;
       this.task = task;
       this.executor = executor;
       this.nextDue = nextDue;
@@ -127,7 +143,11 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
 
     private void runAndRepeat() {
       try {
-        task.run();
+        long now = System.nanoTime();
+        if (intervalNanos < SLOWED_FROM_NANOS || now - ranNanos >= pauseMinNanos) {
+          ranNanos = now;
+          task.run();
+        }
         dueNanos = nextDue.applyAsLong(dueNanos);
         arm();
       } catch (RuntimeException failure) {

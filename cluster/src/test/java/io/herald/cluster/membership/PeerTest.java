@@ -104,6 +104,7 @@ class PeerTest {
         hears,
         seenRun,
         gossip,
+        0,
         false,
         checksums,
         List.of(),

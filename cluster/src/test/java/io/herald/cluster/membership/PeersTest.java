@@ -57,8 +57,8 @@ class PeersTest {
     var left = kit.<Done>createTestProbe();
     ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
 
-    peers.tell(greeting(List.of(SELF.address())));
-    peers.tell(greeting(List.of()));
+    peers.tell(heartbeat(List.of(SELF.address())));
+    peers.tell(heartbeat(List.of()));
     peers.tell(new Peers.Leave(left.ref()));
     left.receiveMessage(Duration.ofMillis(Await.limitMillis()));
 
@@ -110,7 +110,7 @@ class PeersTest {
     Await.until(
         "the registry follows the store",
         () -> {
-          peers.tell(greeting(List.of(SELF.address())));
+          peers.tell(heartbeat(List.of(SELF.address())));
           return condition.getAsBoolean();
         });
   }
@@ -139,6 +139,11 @@ class PeersTest {
         warnings::set);
   }
 
+  private Peers.Heartbeat heartbeat(List<String> hears) {
+    return new Peers.Heartbeat(
+        OTHER.address(), 1, 0, List.of(), Optional.of(greeting(hears)), Optional.empty());
+  }
+
   private Peers.Greeting greeting(List<String> hears) {
     return new Peers.Greeting(
         OTHER,
@@ -149,6 +154,7 @@ class PeersTest {
         hears,
         SELF.incarnation(),
         GossipRules.Status.STOPPED,
+        0,
         false,
         List.of(),
         List.of(),

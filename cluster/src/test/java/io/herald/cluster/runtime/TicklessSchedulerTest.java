@@ -64,6 +64,22 @@ class TicklessSchedulerTest {
   }
 
   @Test
+  void slowingDownSkipsOnlyTheTasksOfSlowTimers() throws Exception {
+    ((TicklessScheduler) scheduler).slowDown(Duration.ofDays(1));
+    Cancellable fast =
+        scheduler.scheduleWithFixedDelay(Duration.ZERO, SOON, () -> ran.add("fast"), executor);
+    scheduler.scheduleWithFixedDelay(
+        Duration.ZERO, Duration.ofSeconds(1), () -> ran.add("slow"), executor);
+    fast.cancel();
+    due.take().run();
+    due.take().run();
+    assertThat(ran).containsExactly("fast");
+    ((TicklessScheduler) scheduler).slowDown(Duration.ZERO);
+    due.take().run();
+    assertThat(ran).containsExactly("fast", "slow");
+  }
+
+  @Test
   void closingRunsOnlyTheTasksThatAskForIt() {
     scheduler.scheduleOnce(NEVER, () -> ran.add("plain"), executor);
     scheduler.scheduleOnce(NEVER, (Scheduler.TaskRunOnClose) () -> ran.add("marked"), executor);

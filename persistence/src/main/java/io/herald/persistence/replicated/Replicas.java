@@ -246,7 +246,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
      * cluster.
      */
     @Override
-    public NodeStatus status(StatusExchange.Poll poll) throws IOException {
+    public StatusExchange.Report status(StatusExchange.Poll poll) throws IOException {
       if (!poll.digest().isEmpty() && identity.current().cluster().isEmpty()) {
         identity.update(own -> own.contacted(List.of(poll.from())));
       }
@@ -255,7 +255,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       }
       statuses.onPoll(poll);
       NodeStatus own = ownStatus(disk.status(space));
-      return poll.digest().equals(identity.digest()) ? own.withoutMap() : own;
+      return exchange.report(
+          poll, poll.digest().equals(identity.digest()) ? own.withoutMap() : own);
     }
 
     @Override

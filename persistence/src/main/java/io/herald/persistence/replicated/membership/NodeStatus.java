@@ -61,16 +61,16 @@ public record NodeStatus(
   }
 
   public NodeStatus with(Activity now) {
-    return with(map, now);
+    return with(disk, map, now);
   }
 
-  private NodeStatus with(Optional<ClusterMap> known, Activity now) {
+  private NodeStatus with(Optional<DiskStatus> measured, Optional<ClusterMap> known, Activity now) {
     return new NodeStatus(
         name,
         self,
         zone,
         changeBytesMax,
-        disk,
+        measured,
         cluster,
         clusterId,
         known,
@@ -84,7 +84,12 @@ public record NodeStatus(
   }
 
   public NodeStatus withoutMap() {
-    return with(Optional.empty(), activity);
+    return withoutMap(disk);
+  }
+
+  /** This status without its map, and with another measurement of the disk. */
+  public NodeStatus withoutMap(Optional<DiskStatus> measured) {
+    return with(measured, Optional.empty(), activity);
   }
 
   /** The nodes that this status mentions, with duplicates. */

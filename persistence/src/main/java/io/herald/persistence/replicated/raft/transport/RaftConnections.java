@@ -430,6 +430,7 @@ public final class RaftConnections implements AutoCloseable {
       long now = System.nanoTime();
       for (Connection connection : open) {
         Call call = connection.call;
+        connection.keepAlive(call != null);
         if (now - connection.deadline > 0) {
           connection.isAborted = call != null;
           connection.close();
@@ -481,6 +482,7 @@ public final class RaftConnections implements AutoCloseable {
     volatile long deadline;
     volatile Call call; // null unless this node is waiting for a response
     volatile boolean isAborted;
+    private boolean isKeptAlive; // confined to the watchdog
     private final ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
     private DataInputStream in;
     private OutputStream out;
@@ -490,11 +492,24 @@ public final class RaftConnections implements AutoCloseable {
       endAfter(limit);
       open.add(this);
       channel.socket().setTcpNoDelay(true);
-      // If a firewall resets only the peer's end, this end would wait for the call's timeout.
-      channel.socket().setKeepAlive(true);
       if (channel.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
         channel.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE_SECONDS);
         channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_SECONDS);
+      }
+    }
+
+    /**
+     * Turns TCP keepalives on or off. If a firewall resets only the peer's end, a call would wait
+     * for its timeout without them. An idle connection needs none, because its next call fails.
+     */
+    void keepAlive(boolean isOn) {
+      try {
+        if (isOn != isKeptAlive) {
+          isKeptAlive = isOn;
+          channel.socket().setKeepAlive(isOn);
+        }
+      } catch (IOException e) {
+        LOG.trace("The connection has been closed", e);
       }
     }
 

@@ -4,6 +4,7 @@ import static io.herald.persistence.replicated.raft.transport.RaftConnections.RE
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.DiskStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
@@ -16,7 +17,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -36,17 +39,35 @@ public final class StatusExchange {
   private final Endpoint self;
   private final RaftConnections connections;
 
+  /** The last report with a status from each node that responds. */
+  private final Map<Endpoint, Report> received = new ConcurrentHashMap<>();
+
+  // Guarded by this. The version starts at random, so that it differs after a restart.
+  private NodeStatus reported;
+  private long version = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+
   /**
    * A request for a node's status.
    *
    * @param digest that of the sender's {@link ClusterMap}; empty if it has none
    * @param announces whether the receiver should ask for the sender's status now
+   * @param version that of the last {@link Report} from the receiver; 0 if there is none
    */
-  public record Poll(Endpoint from, String digest, boolean announces) {}
+  public record Poll(Endpoint from, String digest, boolean announces, long version) {}
+
+  /**
+   * The response to a {@link Poll}.
+   *
+   * @param version changes with the status, apart from its map and its disk
+   * @param disk sent every time, because other programs change the free space
+   * @param status empty if the sender of the poll has this version, and the same map
+   */
+  public record Report(long version, Optional<DiskStatus> disk, Optional<NodeStatus> status) {}
 
   /** The receiving side; may block. */
   public interface Service {
-    NodeStatus status(Poll poll) throws IOException;
+    /** Returns the result of {@link StatusExchange#report}. */
+    Report status(Poll poll) throws IOException;
 
     /** Handles a JSON request of {@link #call}, possibly twice, and returns a record. */
     Object administer(ByteBuffer request) throws IOException;
@@ -68,6 +89,17 @@ public final class StatusExchange {
         kind == Kind.ADMIN
             ? service.administer(decode(request))
             : service.status(Json.read(decode(request), Poll.class)));
+  }
+
+  /** Responds to a poll; {@code own} has a map only if the sender needs it. */
+  public synchronized Report report(Poll poll, NodeStatus own) {
+    NodeStatus versioned = own.withoutMap(Optional.empty());
+    if (!versioned.equals(reported)) {
+      reported = versioned;
+      version++;
+    }
+    boolean isKnown = poll.version() == version && own.map().isEmpty();
+    return new Report(version, own.disk(), isKnown ? Optional.empty() : Optional.of(own));
   }
 
   private static BytesValue encode(Object record) {
@@ -99,20 +131,29 @@ public final class StatusExchange {
   /** Sends a {@link Poll}. Completes with empty if the node does not respond within 3 s. */
   public CompletableFuture<Optional<NodeStatus>> ask(
       Endpoint node, String digest, boolean announces) {
-    BytesValue poll = encode(new Poll(self, digest, announces));
     return connections
-        .async(
-            () ->
-                Json.read(
-                    decode(connections.call(node, Kind.STATUS, poll, RESPONSE_TIMEOUT)),
-                    NodeStatus.class))
+        .async(() -> fetch(node, digest, announces))
         .orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
         .thenApply(Optional::of)
         .exceptionally(
             silent -> {
+              received.remove(node);
               LOG.debug("{} did not report its status", node, silent);
               return Optional.empty();
             });
+  }
+
+  private NodeStatus fetch(Endpoint node, String digest, boolean announces) throws IOException {
+    Report last = received.get(node);
+    BytesValue poll = encode(new Poll(self, digest, announces, last == null ? 0 : last.version()));
+    Report report =
+        Json.read(
+            decode(connections.call(node, Kind.STATUS, poll, RESPONSE_TIMEOUT)), Report.class);
+    if (report.status().isEmpty()) {
+      return last.status().orElseThrow().withoutMap(report.disk());
+    }
+    received.put(node, report);
+    return report.status().get();
   }
 
   /**

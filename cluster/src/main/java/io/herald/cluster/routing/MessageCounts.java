@@ -1,0 +1,59 @@
+package io.herald.cluster.routing;
+
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * The messages that one end of a subscription has sent and received. The balances of both ends add
+ * up to zero, unless a message is lost or in transit, or one end is missing. {@link RemoteWatch}
+ * can therefore check all subscriptions between two nodes with one number. Thread-safe.
+ */
+public final class MessageCounts {
+  private final long base;
+  private final AtomicLong sent = new AtomicLong();
+  private final AtomicLong received = new AtomicLong();
+  private volatile boolean isClosed;
+
+  private MessageCounts(long base) {
+    this.base = base;
+  }
+
+  /** The consumer's end of its subscription to a partition. */
+  public static MessageCounts ofConsumer(long consumer, int partition) {
+    return new MessageCounts(hash(consumer, partition));
+  }
+
+  /** The channel's end of that subscription. */
+  public static MessageCounts ofChannel(long consumer, int partition) {
+    return new MessageCounts(-hash(consumer, partition));
+  }
+
+  private static long hash(long consumer, int partition) {
+    return new SplittableRandom(consumer ^ Long.reverse(partition)).nextLong();
+  }
+
+  public void onSent() {
+    sent.incrementAndGet();
+  }
+
+  public void onReceived() {
+    received.incrementAndGet();
+  }
+
+  public long sent() {
+    return sent.get();
+  }
+
+  public long received() {
+    return received.get();
+  }
+
+  /** Makes this end count as missing. */
+  public void close() {
+    isClosed = true;
+  }
+
+  long balance() {
+    return isClosed ? 0 : base + sent.get() - received.get();
+  }
+}
