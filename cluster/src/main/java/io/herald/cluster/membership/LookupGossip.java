@@ -28,8 +28,9 @@ import org.slf4j.LoggerFactory;
  * actor system can join only one cluster in its life, so Akka Cluster has a dedicated one: the
  * gossip system. It restarts without affecting clients or the local copy of the registry.
  *
- * <p>A round of gossip costs 45 bytes per part of the registry, even if nothing has changed. The
- * rounds therefore slow down while the heartbeats show that all nodes have the same state.
+ * <p>A round of Distributed Data costs 45 bytes per part of the registry, even if nothing has
+ * changed. The rounds therefore slow down while the heartbeats show that all nodes have the same
+ * state.
  */
 final class LookupGossip {
   private static final Logger LOG = LoggerFactory.getLogger(LookupGossip.class);
@@ -37,7 +38,7 @@ final class LookupGossip {
   /** How long a restart waits for the previous system to stop, or after a failed start. */
   private static final Duration RESTART_DELAY_MAX = Duration.ofSeconds(10);
 
-  /** The time between two rounds of gossip while the nodes are in sync. */
+  /** The time between two rounds of Distributed Data while the nodes are in sync. */
   private static final Duration IDLE_ROUND = Duration.ofMinutes(1);
 
   private final ActorSystem node;
@@ -90,26 +91,11 @@ final class LookupGossip {
       if (rules == null) {
         rules = new GossipRules(id(cluster.selfMember()), failureAfter, now);
       }
-      GossipRules.Plan plan = rules.plan(members(cluster), contacts, now);
       if (cluster.system().scheduler() instanceof TicklessScheduler timers) {
-        timers.slowDown(isInSync && isSteady(plan, cluster) ? IDLE_ROUND : Duration.ZERO);
+        timers.slowDown(isInSync ? IDLE_ROUND : Duration.ZERO);
       }
-      execute(plan, cluster);
+      execute(rules.plan(members(cluster), contacts, now), cluster);
     }
-  }
-
-  /** Whether Akka has no member to admit or remove. */
-  private static boolean isSteady(GossipRules.Plan plan, Cluster cluster) {
-    int count = 0;
-    for (Member member : cluster.state().getMembers()) {
-      if (!member.status().equals(MemberStatus.up())) {
-        return false;
-      }
-      count++;
-    }
-    return plan instanceof GossipRules.Stay stay
-        && stay.alive().size() == count - 1
-        && cluster.state().getUnreachable().isEmpty();
   }
 
   private void execute(GossipRules.Plan plan, Cluster cluster) {
