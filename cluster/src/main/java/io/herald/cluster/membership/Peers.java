@@ -67,7 +67,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How often the gossip rules are applied during that time. */
   private static final Duration TICK = Duration.ofMillis(100);
 
-  /** How often this node looks for changes of its own state, and for silent nodes. */
+  /** How often this node looks for changes of its state, and for silent nodes. */
   private static final Duration GREETING_INTERVAL_MAX = Duration.ofMillis(500);
 
   /** How long startup waits for nodes that accept connections but have not responded yet. */

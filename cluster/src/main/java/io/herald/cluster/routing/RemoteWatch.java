@@ -32,8 +32,8 @@ import java.util.stream.Stream;
  * the watchers, who may watch the same actor again. The node's heartbeats decide who is reachable.
  *
  * <p>Each node has one of these actors, which asks its counterpart to watch the actor locally.
- * Messages between nodes can be lost, so the two compare their counts while there are watches. If
- * one of their own was lost, or the other node has restarted, all watches are sent again in a new
+ * Messages between nodes can be lost, so the two compare their counts while there are watches. If a
+ * watch or a notice was lost, or the other node has restarted, all watches are sent again in a new
  * session. They also compare the sums of the {@link MessageCounts} that come with watches.
  */
 public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Command> {
