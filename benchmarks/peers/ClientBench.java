@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.rabbitmq.client.Address;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
+import io.herald.benchmarks.FixedLogLines;
 import io.herald.client.ClientSettings;
 import io.nats.client.ConsumeOptions;
 import io.nats.client.Nats;
@@ -221,7 +222,7 @@ public final class ClientBench {
     }
 
     private synchronized void receive(byte[] body) {
-      int number = ByteBuffer.wrap(body).getInt();
+      int number = (int) ByteBuffer.wrap(body).getLong();
       if (received.get(number)) {
         failure = new IllegalStateException("message " + number + " was delivered twice");
       }
@@ -266,9 +267,11 @@ public final class ClientBench {
       int end = published;
       for (int number = next.getAndIncrement(); number < end; number = next.getAndIncrement()) {
         acquire(window, 1);
+        ByteBuffer body = ByteBuffer.allocate(BODY_BYTES);
+        FixedLogLines.INSTANCE.write(body, number);
         long sent = load.window == 1 ? System.nanoTime() : 0;
         publisher.publish(
-            ByteBuffer.allocate(BODY_BYTES).putInt(number).array(),
+            body.array(),
             error -> {
               if (error != null) {
                 failure = error;

@@ -27,7 +27,8 @@ export ERL_EPMD_PORT=21369 ERL_EPMD_ADDRESS=127.0.0.1
   org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
 classpath=$WORK/classes:$(echo "$CHECKOUT"/apps/target/herald/lib/herald-{client,protocol}-*.jar | tr ' ' :):$WORK/lib/*
 [ "$WORK/classes/ClientBench.class" -nt "$here/ClientBench.java" ] ||
-  javac -proc:none -cp "$classpath" -d "$WORK/classes" "$here/ClientBench.java"
+  javac -proc:none -cp "$classpath" -d "$WORK/classes" "$here/ClientBench.java" \
+    "$here"/../src/main/java/io/herald/benchmarks/{Bodies,FixedLogLines,LogLines,NumberedMessages}.java
 
 pids=()
 spawn() { # COMMAND...; sets $pid

@@ -4,26 +4,6 @@ import java.nio.ByteBuffer;
 
 /** Maps message numbers to bodies of at most {@link NumberedMessages#BODY_BYTES}, and back. */
 interface Bodies {
-  /** An int64 number and padding. */
-  Bodies PADDED =
-      new Bodies() {
-        @Override
-        public int length(long number) {
-          return NumberedMessages.BODY_BYTES;
-        }
-
-        @Override
-        public void write(ByteBuffer out, long number) {
-          int after = out.position() + NumberedMessages.BODY_BYTES;
-          out.putLong(number).position(after);
-        }
-
-        @Override
-        public long numberOf(ByteBuffer in, int at, int length) {
-          return in.getLong(at);
-        }
-      };
-
   /** The size of a body in bytes. */
   int length(long number);
 

@@ -18,7 +18,7 @@ final class ChannelConsumers {
   private boolean isFinishing;
 
   ChannelConsumers(String topic, String name, Receipts receipts) {
-    this(topic, name, receipts, Bodies.PADDED);
+    this(topic, name, receipts, FixedLogLines.INSTANCE);
   }
 
   ChannelConsumers(String topic, String name, Receipts receipts, Bodies bodies) {

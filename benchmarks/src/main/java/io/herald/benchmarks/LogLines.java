@@ -68,7 +68,8 @@ final class LogLines implements Bodies {
     return line.toString();
   }
 
-  private byte[] text(long number) {
+  /** A line without its number. */
+  byte[] text(long number) {
     return pool[(int) (number & (POOL_LINES - 1))];
   }
 

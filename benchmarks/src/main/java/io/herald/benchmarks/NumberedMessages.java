@@ -15,7 +15,7 @@ final class NumberedMessages {
   private long next;
 
   NumberedMessages(long count) {
-    this(count, Bodies.PADDED);
+    this(count, FixedLogLines.INSTANCE);
   }
 
   NumberedMessages(long count, Bodies bodies) {

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 
-/** The loads for comparing brokers. Message bodies are 200 bytes, except in {@link #STORM}. */
+/** The loads for comparing brokers. Bodies are log text, of 200 bytes except in {@link #STORM}. */
 enum Workload {
   PUB1("PUB, window 2000, 1 connection", 1_500_000, publish(1, 1, 2000)),
   PUB8("PUB, window 2000, 8 connections", 1_500_000, publish(8, 1, 2000)),

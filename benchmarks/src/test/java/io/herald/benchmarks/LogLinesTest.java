@@ -37,12 +37,17 @@ class LogLinesTest {
   /** Public log samples compress 9 to 1 with this level and block size. */
   @Test
   void theLinesCompressNoBetterThanRealOnes() {
+    assertThat(ratio(lines)).isBetween(6.0, 9.0);
+    assertThat(ratio(FixedLogLines.INSTANCE)).isBetween(5.0, 9.0);
+  }
+
+  private static double ratio(Bodies bodies) {
     int blockBytes = 64 << 10;
     ByteBuffer text = ByteBuffer.allocate(blockBytes + NumberedMessages.BODY_BYTES);
     for (long number = 0; text.position() < blockBytes; number++) {
-      lines.write(text, number);
+      bodies.write(text, number);
     }
     byte[] compressed = Zstd.compress(Arrays.copyOf(text.array(), blockBytes), 1);
-    assertThat((double) blockBytes / compressed.length).isBetween(6.0, 9.0);
+    return (double) blockBytes / compressed.length;
   }
 }

@@ -19,7 +19,7 @@ class NumberedMessagesTest {
   }
 
   @Test
-  void aBodyStartsWithItsNumberAndIsPadded() {
+  void aBodyStartsWithItsNumberAndHasAFixedSize() {
     ByteBuffer out = ByteBuffer.allocate(300);
 
     new NumberedMessages(10).write(out.position(3), 7);
