@@ -15,8 +15,11 @@ import java.util.function.LongSupplier;
 final class PartitionSpace {
   private static final Duration MEASURE_AFTER = Duration.ofSeconds(1);
 
-  /** While the node is compressing, the sizes are measured again this many times. */
-  private static final int REPEATS_MAX = 30;
+  /**
+   * While the node is compressing, the sizes are measured again this many times. That outlasts the
+   * minute for which compression may yield to publishers.
+   */
+  private static final int REPEATS_MAX = 90;
 
   private final PartitionLog log;
   private final LongSupplier finishedTo;

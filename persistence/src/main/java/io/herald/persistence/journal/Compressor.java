@@ -21,6 +21,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,6 +33,9 @@ import org.slf4j.LoggerFactory;
  * <pre>
  * changed log ─► Policy ─► sealed logs ─► measured ─► queue ─► delay ─► {@link LogCompression}
  * </pre>
+ *
+ * <p>It yields to publishers: during a {@link WriteBurst}, a log waits for up to a minute, as long
+ * as the waiting logs are smaller than a tenth of the free space. {@link #hurry} ends any wait.
  */
 public final class Compressor implements Compression {
   private static final Logger LOG = LoggerFactory.getLogger(Compressor.class);
@@ -41,6 +45,9 @@ public final class Compressor implements Compression {
 
   private static final long REST_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
   private static final long REST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+
+  private static final long YIELD_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
+  private static final int FREE_BYTES_PER_WAITING_BYTE = 10;
 
   /** The most logs to compress at once: one for each of the event loops that fill them. */
   private static final int PARALLELISM =
@@ -70,6 +77,7 @@ public final class Compressor implements Compression {
   private final FsyncThreads workers = new FsyncThreads("herald-store-compress", PARALLELISM);
   private final Map<String, Optional<LogCompression.Size>> sealedSizes = new ConcurrentHashMap<>();
   private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1));
+  private final WriteBurst burst = new WriteBurst(NodeClock::monotonicNanos);
   private volatile Policy policy; // null until started
   private volatile boolean isClosed;
 
@@ -109,7 +117,8 @@ public final class Compressor implements Compression {
   }
 
   /** Called after each write has become visible. */
-  void written(String persistenceId, boolean isNewFile) {
+  void written(String persistenceId, long bytes, boolean isNewFile) {
+    burst.written(bytes);
     Policy current = policy;
     if (current != null
         && (isNewFile || current.reads(persistenceId) || sealedSizes.containsKey(persistenceId))) {
@@ -200,13 +209,20 @@ public final class Compressor implements Compression {
 
   private void run(Runnable task) {
     task.run();
+    long burstNanos = burstNanos();
+    long freeBytes = burstNanos > 0 ? DiskSpace.of(store).freeBytes() : 0; // may block
     synchronized (this) {
-      Runnable next = next();
+      Runnable next = next(burstNanos, freeBytes);
       isScheduled = next != null;
       if (isScheduled) {
         thread.execute(() -> run(next));
       }
     }
+  }
+
+  /** See {@link WriteBurst#remainingNanos}. */
+  long burstNanos() {
+    return burst.remainingNanos();
   }
 
   private void findAll() throws IOException {
@@ -222,7 +238,7 @@ public final class Compressor implements Compression {
   }
 
   /** The next task; null if none is due, in which case a timer is set for the next one. */
-  private synchronized Runnable next() {
+  private synchronized Runnable next(long burstNanos, long freeBytes) {
     isWorking = false;
     notifyAll(); // for awaitBacklog
     timer.cancel(false);
@@ -240,8 +256,9 @@ public final class Compressor implements Compression {
       return () -> check(id, () -> examine(id));
     }
     isFailing &= !queue.isEmpty();
+    ToLongFunction<Job> nanosUntil = job -> nanosUntil(job, burstNanos, freeBytes);
     long nanos =
-        queue.values().stream().limit(1).mapToLong(this::nanosUntil).reduce(untilScan, Math::min);
+        queue.values().stream().limit(1).mapToLong(nanosUntil).reduce(untilScan, Math::min);
     if (nanos == Long.MAX_VALUE) {
       return null;
     } else if (nanos > 0) {
@@ -249,7 +266,10 @@ public final class Compressor implements Compression {
       return null;
     }
     List<Job> due =
-        queue.values().stream().limit(PARALLELISM).filter(job -> nanosUntil(job) <= 0).toList();
+        queue.values().stream()
+            .limit(PARALLELISM)
+            .filter(job -> nanosUntil.applyAsLong(job) <= 0)
+            .toList();
     return () -> compressAll(due);
   }
 
@@ -263,10 +283,18 @@ public final class Compressor implements Compression {
             .toList());
   }
 
-  private long nanosUntil(Job job) {
+  private long nanosUntil(Job job, long burstNanos, long freeBytes) {
     long now = NodeClock.monotonicNanos();
-    long delay = job.queuedNanos() - hurriedNanos <= 0 ? 0 : job.queuedNanos() + delayNanos - now;
-    return Math.max(delay, restEndNanos - now);
+    long waited = now - job.queuedNanos();
+    long delay =
+        Math.max(delayNanos - waited, yieldNanos(waited, burstNanos, pendingBytes, freeBytes));
+    return Math.max(job.queuedNanos() - hurriedNanos <= 0 ? 0 : delay, restEndNanos - now);
+  }
+
+  /** How long a log yields to publishers before this is decided again; 0 if it does not. */
+  static long yieldNanos(long waitedNanos, long burstNanos, long pendingBytes, long freeBytes) {
+    boolean hasRoom = pendingBytes < freeBytes / FREE_BYTES_PER_WAITING_BYTE;
+    return hasRoom ? Math.max(0, Math.min(burstNanos, YIELD_NANOS_MAX - waitedNanos)) : 0;
   }
 
   private void examine(String changedId) throws IOException {

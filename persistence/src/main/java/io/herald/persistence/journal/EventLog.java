@@ -685,7 +685,10 @@ final class EventLog {
     }
     view = new View(visible, mark.end(), mark.sequenceNr(), old.deletedTo());
     context.monitor().succeeded();
-    context.compressor().written(persistenceId, !old.isLast(mark.file()));
+    boolean isNewFile = !old.isLast(mark.file());
+    context
+        .compressor()
+        .written(persistenceId, mark.end() - (isNewFile ? 0 : old.end()), isNewFile);
     addMarker(mark.file());
   }
 

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -329,6 +330,28 @@ class LogCompressionTest {
       compressor.hurry();
       compressor.awaitBacklog(0, Duration.ofHours(1));
       assertThat(isCompressed("data")).isTrue();
+    }
+  }
+
+  @Test
+  void aReplicaDetectsABurstAndCompressesAfterIt() throws IOException {
+    var settings = settings("data", Durability.PROCESS, 1 << 30);
+    try (RawStore replica = RawStore.copy(settings, FaultyStorage.withoutForce())) {
+      Compressor compressor = replica.store().compression();
+      var written = new AtomicLong();
+      Await.until(
+          "the writes are a burst",
+          () -> {
+            var payload = new byte[(int) WriteBurst.BYTES_PER_SECOND];
+            replica
+                .store()
+                .apply(StoreChanges.write(ID, written.incrementAndGet(), payload))
+                .join();
+            return compressor.burstNanos() > 0;
+          });
+      started(replica);
+      Await.until("it is done", () -> compressor.counters().files() > 0);
+      assertThat(compressor.burstNanos()).isZero();
     }
   }
 

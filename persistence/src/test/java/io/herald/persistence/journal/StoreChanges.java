@@ -54,6 +54,15 @@ public final class StoreChanges {
     return StoreChange.write(new LogRecord.Batch(id, List.of(write)));
   }
 
+  public static ByteBuffer write(String id, long sequenceNr, byte[] payload) {
+    List<LogRecord> write = List.of(RawStore.record(sequenceNr, 0, payload));
+    return StoreChange.write(new LogRecord.Batch(id, List.of(write)));
+  }
+
+  public static ByteBuffer purge(String id) {
+    return StoreChange.purge(id);
+  }
+
   public static ByteBuffer deletion(String id, long upTo) {
     return StoreChange.deleteEvents(id, upTo);
   }

@@ -1,0 +1,47 @@
+package io.herald.persistence.journal;
+
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+
+/**
+ * Detects a burst: a store takes in more than 4 MiB a second. Below that, compression needs only a
+ * few percent of a core. Thread-safe.
+ */
+final class WriteBurst {
+  static final long BYTES_PER_SECOND = 4 << 20;
+  private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+  private final LongSupplier nanos;
+  private final AtomicLong bytes = new AtomicLong(); // since measuredNanos
+  private long measuredNanos;
+  private volatile long endNanos;
+
+  /** Creates a detector that reads this monotonic clock. */
+  WriteBurst(LongSupplier nanos) {
+    this.nanos = nanos;
+    this.measuredNanos = nanos.getAsLong();
+    this.endNanos = measuredNanos;
+  }
+
+  void written(long count) {
+    if (bytes.addAndGet(count) >= BYTES_PER_SECOND) {
+      measure();
+    }
+  }
+
+  private synchronized void measure() {
+    if (bytes.get() >= BYTES_PER_SECOND) { // unless another thread came first
+      long now = nanos.getAsLong();
+      if (now - measuredNanos < bytes.getAndSet(0) / BYTES_PER_SECOND * SECOND_NANOS) {
+        endNanos = now + SECOND_NANOS;
+      }
+      measuredNanos = now;
+    }
+  }
+
+  /** How long the burst lasts if nothing more is written: up to a second, or 0 if there is none. */
+  long remainingNanos() {
+    return Math.max(0, endNanos - nanos.getAsLong());
+  }
+}
