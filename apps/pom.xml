@@ -108,6 +108,31 @@
               </fileMappers>
             </configuration>
           </execution>
+          <!-- LZ4 looks for one file name, so each architecture needs a directory. -->
+          <execution>
+            <id>lz4-is-unpacked</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>unpack-dependencies</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <includeArtifactIds>lz4-java</includeArtifactIds>
+              <includes>**/linux/amd64/*.so,**/linux/aarch64/*.so</includes>
+              <outputDirectory>${project.build.directory}/herald/lib/native</outputDirectory>
+              <markersDirectory>${project.build.directory}/herald/unpacked</markersDirectory>
+              <fileMappers>
+                <org.codehaus.plexus.components.io.filemappers.RegExpFileMapper>
+                  <pattern>.*/linux/</pattern>
+                  <replacement>./</replacement>
+                </org.codehaus.plexus.components.io.filemappers.RegExpFileMapper>
+                <org.codehaus.plexus.components.io.filemappers.RegExpFileMapper>
+                  <pattern>amd64</pattern>
+                  <replacement>x86_64</replacement>
+                </org.codehaus.plexus.components.io.filemappers.RegExpFileMapper>
+              </fileMappers>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <!-- Classes called *IT run ./herald itself and therefore need the jars. -->

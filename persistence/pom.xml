@@ -61,6 +61,10 @@
       <groupId>com.github.luben</groupId>
       <artifactId>zstd-jni</artifactId>
     </dependency>
+    <dependency>
+      <groupId>at.yawk.lz4</groupId>
+      <artifactId>lz4-java</artifactId>
+    </dependency>
     <!-- The archive in S3. -->
     <dependency>
       <groupId>software.amazon.awssdk</groupId>

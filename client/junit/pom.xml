@@ -57,7 +57,7 @@
               <resources>
                 <resource>
                   <directory>${project.basedir}/../../apps/target/herald/lib</directory>
-                  <!-- For pipes, for TLS between nodes, and for an archive in S3. -->
+                  <!-- For pipes, for traffic between nodes, and for an archive in S3. -->
                   <excludes>
                     <exclude>*-${aws-sdk.version}.jar</exclude>
                     <exclude>native/</exclude>

@@ -32,6 +32,7 @@ public final class SlimJars {
   /** Signatures would not match the modified classes, and the class path does not require them. */
   private static final Pattern SIGNATURE = Pattern.compile("META-INF/[^/]*\\.(SF|RSA|DSA|EC)");
 
+  private static final String LZ4 = "liblz4-java.so";
   private static final LocalDateTime TIME = LocalDateTime.of(2026, 1, 1, 0, 0);
 
   private static Pattern ownLibraries;
@@ -46,8 +47,12 @@ public final class SlimJars {
     Path unpacked = Files.createDirectories(to.resolve("native"));
     try (DirectoryStream<Path> all = Files.newDirectoryStream(Path.of(arguments[0], "native"))) {
       for (Path library : all) {
-        if (ownLibraries.matcher(library.getFileName().toString()).matches()) {
-          Files.copy(library, unpacked.resolve(library.getFileName()));
+        String name = library.getFileName().toString();
+        if (ownLibraries.matcher(name).matches()) {
+          Files.copy(library, unpacked.resolve(name));
+        } else if (name.matches(arguments[2])) { // a directory
+          Files.copy(
+              library.resolve(LZ4), Files.createDirectory(unpacked.resolve(name)).resolve(LZ4));
         }
       }
     }

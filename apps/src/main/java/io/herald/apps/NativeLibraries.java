@@ -7,8 +7,9 @@ import java.nio.file.InvalidPathException;
 
 /**
  * Points zstd and Snappy to the native libraries that the build has unpacked, and that the launcher
- * names in {@code java.library.path}. Netty looks there by itself. Otherwise, each would first copy
- * its library to /tmp, which may be full, read-only or mounted noexec.
+ * names first in {@code java.library.path}. Netty and LZ4 search that path by themselves.
+ * Otherwise, each would first copy its library to /tmp, which may be full, read-only or mounted
+ * noexec.
  */
 final class NativeLibraries {
   private NativeLibraries() {}
@@ -18,7 +19,7 @@ final class NativeLibraries {
     if (!System.getProperty("os.name").equals("Linux")) {
       return;
     }
-    String directory = System.getProperty("java.library.path");
+    String directory = System.getProperty("java.library.path").split(File.pathSeparator, 2)[0];
     String architecture = System.getProperty("os.arch");
     File zstd = new File(directory, "libzstd-jni-" + architecture + ".so");
     if (exists(zstd)) {

@@ -30,6 +30,7 @@ import io.herald.broker.wire.Shapes;
 import io.herald.broker.wire.WireReader;
 import io.herald.broker.wire.WireWriter;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.persistence.serialization.Lz4;
 import io.herald.protocol.command.SessionPhase;
 import java.io.IOException;
 import java.io.NotSerializableException;
@@ -40,7 +41,7 @@ import java.util.Optional;
 /**
  * Serializes the broker's messages between nodes: frequent ones in the compact layouts of {@link
  * StreamLayouts}, every other {@link NodeMessage} as CBOR, identified by its name in {@link
- * Manifests}.
+ * Manifests}. Large messages of both kinds are compressed with {@link Lz4}.
  */
 public final class BrokerSerializer extends SerializerWithStringManifest
     implements ByteBufferSerializer {
@@ -72,13 +73,20 @@ public final class BrokerSerializer extends SerializerWithStringManifest
 
   @Override
   public byte[] toBinary(Object message) {
-    return streamed(message).map(WireWriter::toByteArray).orElseGet(() -> cbor(message));
+    byte[] plain = streamed(message).map(WireWriter::toByteArray).orElseGet(() -> cbor(message));
+    return Lz4.compress(ByteBuffer.wrap(plain)).orElse(plain);
   }
 
-  /** Throws BufferOverflowException if the message exceeds the buffer, as Akka expects. */
+  /**
+   * Throws BufferOverflowException if the message exceeds the buffer, as Akka expects. That applies
+   * before compression, so the limit does not depend on the content.
+   */
   @Override
   public void toBinary(Object message, ByteBuffer out) {
+    int start = out.position();
     streamed(message).ifPresentOrElse(head -> head.writeTo(out), () -> out.put(cbor(message)));
+    Lz4.compress(out.slice(start, out.position() - start))
+        .ifPresent(compressed -> out.position(start).put(compressed));
   }
 
   private Optional<WireWriter> streamed(Object message) {
@@ -100,8 +108,9 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   }
 
   @Override
-  public Object fromBinary(ByteBuffer in, String manifest) throws NotSerializableException {
+  public Object fromBinary(ByteBuffer received, String manifest) throws NotSerializableException {
     try {
+      ByteBuffer in = Lz4.decompress(received);
       Layout<?> layout = StreamLayouts.BY_MANIFEST.get(manifest);
       if (layout == null) {
         byte[] bytes = new byte[in.remaining()];

@@ -24,6 +24,7 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
+import io.herald.broker.inspect.ReadHistory.HistoryPart;
 import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
@@ -33,6 +34,7 @@ import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.persistence.serialization.Lz4;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Volume;
 import java.io.IOException;
@@ -40,6 +42,7 @@ import java.io.NotSerializableException;
 import java.lang.reflect.RecordComponent;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -93,6 +96,23 @@ class BrokerSerializerTest {
             .as("seed %d", seed)
             .isEqualTo(Shown.of(message));
       }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aLargeMessageShrinksUnlessItIsIncompressible(boolean isText) throws Exception {
+    byte[] bytes = "GET /cart\n".repeat(5000).getBytes(StandardCharsets.US_ASCII);
+    if (!isText) {
+      new Random(1).nextBytes(bytes);
+    }
+    var deliver = new Deliver(0, List.of(new FrameSlice(bytes, 0, bytes.length, 1)));
+    for (Object message : List.of(deliver, new HistoryPart(1, 2, 3, bytes))) {
+      ByteBuffer buffer = ByteBuffer.allocateDirect(100_000).order(ByteOrder.LITTLE_ENDIAN);
+      serializer.toBinary(message, buffer.position(7));
+      assertThat(buffer.flip().position(7).remaining()).isLessThan(isText ? 1000 : 50_100);
+      assertThat(Shown.of(serializer.fromBinary(buffer, serializer.manifest(message))))
+          .isEqualTo(Shown.of(message));
     }
   }
 
@@ -174,7 +194,8 @@ class BrokerSerializerTest {
     for (Class<?> type : TYPES) {
       for (int n = 0; n < Volume.of(3, 10) && !StreamLayouts.BY_TYPE.containsKey(type); n++) {
         Object message = messages.message(type);
-        JsonNode tree = newer.readTree(serializer.toBinary(message));
+        JsonNode tree =
+            newer.readTree(Lz4.decompress(ByteBuffer.wrap(serializer.toBinary(message))).array());
         addUnknown(message, tree, comeFirst);
         Object read =
             serializer.fromBinary(newer.writeValueAsBytes(tree), serializer.manifest(message));

@@ -31,16 +31,16 @@ class CompressedReplicasTest extends ThreeMachines {
   void aCatchUpFetchesACompressedSegmentAsItIs() throws Exception {
     stop(2);
     // The replica may get the start of this log from the leader's last failed request.
-    var unused = storeAndPurge("timeline|orders|1|0|c|0", 10, 110_000);
+    var unused = storeAndPurge("timeline|orders|1|0|c|0", 10, noise(110_000));
     store(MANIFEST, 1, new ManifestEvent.SegmentOpened(1, 0));
-    List<String> events = storeAndPurge(ID, 10, 500_000);
+    List<String> events = storeAndPurge(ID, 10, "x".repeat(500_000));
     store(MANIFEST, 2, new ManifestEvent.SegmentOpened(2, events.size()));
     for (int machine = 0; machine < 2; machine++) {
       SealedSegments.compress(machines[machine].store());
       awaitCompressed(machine);
     }
     // Enough for the throttle to contact the leader.
-    unused = storeAndPurge("segment|orders|1|0|2", 3, 500_000);
+    unused = storeAndPurge("segment|orders|1|0|2", 3, noise(500_000));
 
     start(2); // without a compressor
     Await.until(
@@ -56,10 +56,10 @@ class CompressedReplicasTest extends ThreeMachines {
   }
 
   /** Stores events while the third machine is down, and removes most from the Raft logs. */
-  private List<String> storeAndPurge(String id, int count, int bytes) {
+  private List<String> storeAndPurge(String id, int count, String text) {
     List<String> events = new ArrayList<>();
     for (int n = 1; n <= count; n++) {
-      events.add(n + "x".repeat(bytes));
+      events.add(n + text);
       store(id, n, events.get(n - 1));
       machines[0].replicas().makeDurable();
       machines[1].replicas().makeDurable();
@@ -74,7 +74,7 @@ class CompressedReplicasTest extends ThreeMachines {
     List<String> events = new ArrayList<>();
     store(MANIFEST, 1, new ManifestEvent.SegmentOpened(1, 0));
     for (int n = 1; n <= EVENTS; n++) {
-      events.add(n + "x".repeat(1000));
+      events.add(n + noise(1000));
       store(n, events.get(n - 1));
       if (n % 20 == 0) {
         machines[0].replicas().makeDurable();

@@ -1,9 +1,11 @@
 package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.raft.Proposal;
@@ -29,6 +31,41 @@ class ProposalTest {
     assertThat(applies(TERM - 1, Proposal.mapChange(map))).isFalse();
     assertThat(applies(TERM, Proposal.mapChange(map))).isTrue();
     assertThat(maps).containsExactly(map);
+  }
+
+  @Test
+  void largeChangesAreCompressedAndReadByEveryReaderOfTheLog() {
+    List<ByteBuffer> changes =
+        List.of(StoreChanges.write("kept", 1, new byte[100_000]), StoreChanges.purge("purged"));
+    ByteBuffer entry = entry(changes);
+    assertThat(entry.limit()).isLessThan(1000);
+    assertThat(Proposal.bytes(entry)).isBetween(100_000, 101_000);
+    assertThat(Proposal.purgedIds(entry)).containsExactly("purged");
+    assertThat(applied(entry)).isEqualTo(changes);
+  }
+
+  @Test
+  void aMalformedCompressedEntryIsUnreadable() {
+    ByteBuffer entry = entry(List.of(ByteBuffer.allocate(1000)));
+    entry.limit(entry.limit() - 1);
+    assertThat(Proposal.purgedIds(entry)).isEmpty();
+    assertThatThrownBy(() -> applied(entry)).isInstanceOf(IndexOutOfBoundsException.class);
+  }
+
+  private static ByteBuffer entry(List<ByteBuffer> changes) {
+    List<Proposal.Change> all =
+        changes.stream()
+            .map(each -> new Proposal.Change(1, each, 0, new CompletableFuture<>()))
+            .toList();
+    return new Proposal(TERM, all).getContent().asReadOnlyByteBuffer();
+  }
+
+  private List<ByteBuffer> applied(ByteBuffer entry) {
+    List<ByteBuffer> all = new ArrayList<>();
+    var unused =
+        Proposal.apply(
+            TERM, entry, each -> CompletableFuture.completedFuture(all.add(each)), maps::add);
+    return all;
   }
 
   private boolean applies(long term, ByteBuffer bytes) {

@@ -31,7 +31,7 @@ class ReplicaMembersTest extends ThreeMachines {
 
   @Test
   void aMachineWhoseDiskIsLostCopiesTheStoreOfAnother() throws Exception {
-    String text = "x".repeat(1000);
+    String text = noise(1000);
     List<String> expected = new ArrayList<>();
     while (expected.size() < 400) {
       for (int i = 0; i < 100; i++) {
@@ -60,7 +60,7 @@ class ReplicaMembersTest extends ThreeMachines {
     stop(1);
     List<String> expected = new ArrayList<>();
     while (expected.size() < 10) {
-      expected.add(expected.size() + "x".repeat(500_000));
+      expected.add(expected.size() + noise(500_000));
       store(expected.size(), expected.get(expected.size() - 1));
       machines[0].replicas().makeDurable(); // also purges the Raft log
     }
@@ -426,7 +426,7 @@ class ReplicaMembersTest extends ThreeMachines {
   private void fill(int from, int to) throws Exception {
     lead(0);
     for (int i = from; i <= to; i++) {
-      store(i, "x".repeat(1000));
+      store(i, noise(1000));
       if (i % 20 == 0) { // purges the Raft log
         machines[0].replicas().makeDurable();
       }

@@ -33,7 +33,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
   /** Stores more than the Raft logs of the running machines retain. */
   private void outrunRaftLogs(String id) {
     for (int i = 1; i <= MISSED_EVENTS; i++) {
-      store(id, i, "x".repeat(1000));
+      store(id, i, noise(1000));
       for (Machine machine : machines) {
         if (machine != null && i % 20 == 0) {
           machine.replicas().makeDurable();

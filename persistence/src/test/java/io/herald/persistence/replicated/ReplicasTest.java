@@ -365,7 +365,7 @@ class ReplicasTest extends ThreeMachines {
     machines[1] =
         new Machine(directory.resolve("node1"), members.get(1), members, changeBytesMax, 1 << 30);
     for (int i = 1; i <= 50; i++) {
-      store(consumed, i, "x".repeat(900_000));
+      store(consumed, i, noise(900_000));
     }
     purge(consumed);
     Await.until(
@@ -396,7 +396,7 @@ class ReplicasTest extends ThreeMachines {
     stop(2);
     Path damaged = log(0);
     for (int i = 1; i <= 400; i++) {
-      store(rest, i, "x".repeat(1000));
+      store(rest, i, noise(1000));
       if (i % 20 == 0) { // purges the Raft log on this machine
         machines[0].replicas().makeDurable();
       }
@@ -592,7 +592,7 @@ class ReplicasTest extends ThreeMachines {
       }
       awaitAll();
       if (limit > 1 << 20) {
-        store(1, "x".repeat(11 << 20));
+        store(1, noise(11 << 20));
       }
     }
     store(2, "two");

@@ -22,6 +22,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -105,6 +106,13 @@ abstract class ThreeMachines {
         stop(i);
       }
     }
+  }
+
+  /** Text that keeps its size in a Raft log. It is the same each time. */
+  static String noise(int length) {
+    var text = new StringBuilder();
+    new Random(1).ints(length, '!', '~').forEach(text::appendCodePoint);
+    return text.toString();
   }
 
   static void awaitEvents(Machine machine, String... expected) {

@@ -206,7 +206,7 @@ public final class Detachment {
             entry
                 .proposal()
                 .filter(any -> entry.index() > applied.index())
-                .ifPresent(changes -> bytes.addAndGet(changes.remaining())));
+                .ifPresent(changes -> bytes.addAndGet(Proposal.bytes(changes))));
     if (DiskSpace.of(store).freeBytes() < 2 * bytes.get()) {
       throw new IOException("its recovery needs " + 2 * bytes.get() + " bytes of free disk space");
     }

@@ -5,6 +5,7 @@ import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.serialization.Lz4;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
@@ -25,8 +26,11 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * <pre>
  *  0  term     8  in which the changes were made; see {@link #apply}
  *  8  number   8  of the first change, counted since the proposing node started
- * 16  changes: length 4, then a store change or a cluster map
+ * 16  changes: length 4, then a store change or a cluster map; see {@link Lz4}
  * </pre>
+ *
+ * <p>The changes are compressed together, so the leader does that once for all followers and for
+ * the Raft log.
  */
 public final class Proposal implements Message {
   static final int HEADER_BYTES = 16;
@@ -36,7 +40,9 @@ public final class Proposal implements Message {
 
   private final long term;
   private final List<Change> changes;
-  private final ByteString content;
+  private final int bytes;
+  private ByteBuffer plain; // null once there is content
+  private ByteString content;
 
   /** A change, and the future that completes when this node has applied it. */
   public record Change(
@@ -49,12 +55,12 @@ public final class Proposal implements Message {
   public Proposal(long term, List<Change> changes) {
     this.term = term;
     this.changes = List.copyOf(changes);
-    int size = HEADER_BYTES + changes.stream().mapToInt(Change::size).sum();
-    ByteBuffer all = ByteBuffer.allocate(size).putLong(term).putLong(number());
+    this.bytes = HEADER_BYTES + changes.stream().mapToInt(Change::size).sum();
+    this.plain = ByteBuffer.allocate(bytes).putLong(term).putLong(number());
     for (Change change : changes) {
-      all.putInt(change.bytes().remaining()).put(change.bytes().duplicate());
+      plain.putInt(change.bytes().remaining()).put(change.bytes().duplicate());
     }
-    this.content = UnsafeByteOperations.unsafeWrap(all.flip());
+    plain.flip();
   }
 
   public static long term(ByteBuffer entry) {
@@ -74,7 +80,22 @@ public final class Proposal implements Message {
   }
 
   static List<ByteBuffer> changes(ByteBuffer entry) {
-    return split(entry.slice(HEADER_BYTES, entry.limit() - HEADER_BYTES));
+    try {
+      return split(Lz4.decompress(body(entry)));
+    } catch (IllegalArgumentException malformed) {
+      throw new IndexOutOfBoundsException(malformed.getMessage());
+    }
+  }
+
+  private static ByteBuffer body(ByteBuffer entry) {
+    return entry.slice(HEADER_BYTES, entry.limit() - HEADER_BYTES);
+  }
+
+  /** The size of a Raft log entry before compression. */
+  public static int bytes(ByteBuffer entry) {
+    return entry.limit() < HEADER_BYTES
+        ? entry.limit()
+        : HEADER_BYTES + Lz4.payloadBytes(body(entry));
   }
 
   List<Change> changes() {
@@ -156,13 +177,25 @@ public final class Proposal implements Message {
     return changes;
   }
 
+  /** The size before compression, which is an upper bound for that of the entry. */
   int bytes() {
-    return content.size();
+    return bytes;
   }
 
+  /** The first call compresses, so that no writer waits for that at the {@link ProposalQueue}. */
   @Override
-  public ByteString getContent() {
+  public synchronized ByteString getContent() {
+    if (content == null) {
+      ByteBuffer entry = Lz4.compress(body(plain)).map(this::withHeader).orElse(plain);
+      content = UnsafeByteOperations.unsafeWrap(entry);
+      plain = null;
+    }
     return content;
+  }
+
+  private ByteBuffer withHeader(byte[] body) {
+    var entry = ByteBuffer.allocate(HEADER_BYTES + body.length);
+    return entry.putLong(term).putLong(number()).put(body).flip();
   }
 
   /** Completes a committed change's future with the result of applying it locally. */

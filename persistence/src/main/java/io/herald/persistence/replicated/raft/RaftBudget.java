@@ -65,6 +65,11 @@ public final class RaftBudget {
     return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
   }
 
+  /** The size of a replica's decompressed entries above which the next one waits for the store. */
+  static long expandedBytesMax(long heapBytes) {
+    return (long) (SMALL_SHARE * queueBytes(1, heapBytes));
+  }
+
   /** How much of its Raft log each replica may retain now, in bytes. */
   long keptLogBytes() {
     return settings.keptLogBytes() / Math.max(FULL_SHARES, replicas().size()) * FULL_SHARES;

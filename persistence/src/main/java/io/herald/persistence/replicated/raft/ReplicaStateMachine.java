@@ -111,7 +111,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private RaftFiles files;
   private Path directory;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
-  private final AtomicLong bytes = new AtomicLong(); // total size of all applied entries
+  private final AtomicLong bytes = new AtomicLong(); // of all applied entries, uncompressed
+  private final AtomicLong expandedBytes = new AtomicLong(); // decompressed, but not yet stored
   private volatile long bytesDurable; // total size up to the last durable entry
   private long bytesAtTrim; // total size up to the next purge index
   private long bytesTrimmed;
@@ -195,6 +196,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   @Override
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     synchronized (order) {
+      if (expandedBytes.get() > RaftBudget.expandedBytesMax(Runtime.getRuntime().maxMemory())) {
+        applied().join(); // a few megabytes of the log can expand to more than the heap
+      }
       return apply(transaction.getLogEntry());
     }
   }
@@ -227,10 +231,19 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     CompletableFuture<?> whole =
         CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
             .exceptionally(refused -> null); // the sender handles the failure
-    bytes.addAndGet(content.capacity());
+    count(content, whole);
     applying = applying.isDone() ? whole : applying.thenCombine(whole, (one, other) -> null);
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
     return whole.thenApply(done -> Message.EMPTY);
+  }
+
+  private void count(ByteBuffer entry, CompletableFuture<?> written) {
+    int size = Proposal.bytes(entry);
+    bytes.addAndGet(size);
+    if (size > entry.limit()) {
+      expandedBytes.addAndGet(size);
+      var unused = written.thenRun(() -> expandedBytes.addAndGet(-size));
+    }
   }
 
   private void logUnreadable(Object done, Throwable failure) {
@@ -406,7 +419,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return System.nanoTime() - pageServedNanos < CATCH_UP_IDLE_NANOS;
   }
 
-  /** The total size of all entries that this state machine has applied. Does not block. */
+  /** The uncompressed size of all entries that this state machine has applied. Does not block. */
   long appliedBytes() {
     return bytes.get();
   }

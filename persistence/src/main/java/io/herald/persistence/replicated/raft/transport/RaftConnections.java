@@ -5,6 +5,7 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.settings.RaftTls;
+import io.herald.persistence.serialization.Lz4;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -48,7 +49,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *  0  kind     1  of a request: {@link Kind}; of a response: 0, 1 = an error, 2 = the wrong node
  *  1  length   4
- *  5  message     Protocol Buffers
+ *  5  message     Protocol Buffers; for a large response, see {@link Lz4}
  * </pre>
  *
  * <p>A connection starts with the addresses of the caller and the intended target. DNS may be out
@@ -129,7 +130,15 @@ public final class RaftConnections implements AutoCloseable {
     default void onClosed(Endpoint caller) {}
   }
 
-  private record Frame(int kind, byte[] message) {}
+  private record Frame(int kind, byte[] message) {
+    byte[] decompressed() throws IOException {
+      try {
+        return Lz4.decompress(ByteBuffer.wrap(message)).array();
+      } catch (IllegalArgumentException malformed) {
+        throw new IOException(malformed);
+      }
+    }
+  }
 
   private final Endpoint self;
   private final Optional<RaftTls> tls;
@@ -220,7 +229,7 @@ public final class RaftConnections implements AutoCloseable {
       if (answer.kind() != ANSWERED) {
         throw new IOException(StringValue.parseFrom(answer.message()).getValue());
       }
-      return answer.message();
+      return answer.decompressed();
     }
   }
 
@@ -421,7 +430,7 @@ public final class RaftConnections implements AutoCloseable {
       outcome = FAILED;
       answer = StringValue.of(self + ": " + failure);
     }
-    connection.write(outcome, answer);
+    connection.respond(outcome, answer);
   }
 
   private void watch() {
@@ -525,6 +534,19 @@ public final class RaftConnections implements AutoCloseable {
     void write(int kind, MessageLite message) throws IOException {
       out.write(head.clear().put((byte) kind).putInt(message.getSerializedSize()).array());
       message.writeTo(out);
+      out.flush();
+    }
+
+    /** Only responses are compressed here. The large requests carry compressed entries. */
+    void respond(int outcome, MessageLite message) throws IOException {
+      if (outcome != ANSWERED || !Lz4.isCandidate(message.getSerializedSize())) {
+        write(outcome, message);
+        return;
+      }
+      byte[] plain = message.toByteArray();
+      byte[] sent = Lz4.compress(ByteBuffer.wrap(plain)).orElse(plain);
+      out.write(head.clear().put((byte) outcome).putInt(sent.length).array());
+      out.write(sent);
       out.flush();
     }
 

@@ -16,6 +16,7 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -70,6 +71,23 @@ class RaftConnectionsTest {
       out.write(HexFormat.of().parseHex("7f" + "00000000")); // a kind from a later release fails
       assertThat(HexFormat.of().formatHex(socket.getInputStream().readNBytes(10)))
           .isEqualTo("00" + "00000004" + "0a026869" + "01");
+    }
+  }
+
+  @Test
+  void aLargeResponseIsCompressed() throws Exception {
+    start(second);
+    try (Socket socket = new Socket(second.host(), second.port() + 1)) {
+      socket.setSoTimeout(Await.limitMillis());
+      var out = new DataOutputStream(socket.getOutputStream());
+      List<String> texts = List.of(first + " " + second, "x".repeat(100_000));
+      for (int kind = 0; kind < texts.size(); kind++) { // HELLO and STATUS
+        byte[] message = StringValue.of(texts.get(kind)).toByteArray();
+        out.write(kind);
+        out.writeInt(message.length);
+        out.write(message);
+      }
+      assertThat(ByteBuffer.wrap(socket.getInputStream().readNBytes(5)).getInt(1)).isLessThan(1000);
     }
   }
 
