@@ -468,6 +468,7 @@ public final class LocalBroker implements Broker {
         new ConnectionContext(
             settings.broker(),
             version,
+            settings.store().store().isShared(),
             directory,
             topics,
             stats,

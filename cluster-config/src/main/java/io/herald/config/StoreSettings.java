@@ -19,8 +19,11 @@ public record StoreSettings(
     Duration localRetentionAge,
     long localRetentionBytes,
     long catchUpRate) {
-  /** The maximum batch size on any node, regardless of its settings. */
+  /** The maximum of {@link #batchBytesMax} on any node, regardless of its settings. */
   public static final int BATCH_BYTES_MAX = 1 << 20;
+
+  /** Half of the Raft entry that every node accepts. */
+  private static final int GROWN_BATCH_BYTES_MAX = 4 << 20;
 
   private static final long MIB = 1L << 20;
 
@@ -127,6 +130,16 @@ public record StoreSettings(
       most = Math.max(most, Math.min(BATCH_BYTES_MAX, Runtime.getRuntime().maxMemory() / 512));
     }
     return (int) Math.min(most, segmentBytes / 4);
+  }
+
+  /**
+   * The size in bytes to which batches may grow while each takes a round trip to other replicas. It
+   * is at most an eighth of the cache budget, unless {@link #batchBytesMax} is larger.
+   */
+  public int grownBatchBytesMax() {
+    long most = Math.min(GROWN_BATCH_BYTES_MAX, Runtime.getRuntime().maxMemory() / 128);
+    long grown = store == Kind.REPLICATED ? Math.min(most, segmentBytes / 4) : 0;
+    return (int) Math.max(batchBytesMax(), grown);
   }
 
   public enum Kind {

@@ -41,6 +41,11 @@ public final class DeliveryMemory {
     return budget.effectiveBytes(0) > smallBytes;
   }
 
+  /** Whether the topic uses only memory that it is guaranteed, so that its windows may grow. */
+  public boolean isWithinMinimum() {
+    return budget.isGuaranteed(0);
+  }
+
   /** Whether messages have recently had to wait for memory. */
   public boolean isWanted() {
     return isLow() && NodeClock.monotonicNanos() - refusedNanos < RECENT_NANOS;

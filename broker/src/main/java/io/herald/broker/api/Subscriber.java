@@ -24,7 +24,10 @@ public record Subscriber(
     HeaderFilter filter,
     boolean isPolled,
     boolean isDeadLetterDenied) {
-  /** Maximum message bytes queued for a connection; delivery stops at this limit. */
+  /**
+   * Maximum message bytes queued for a connection; delivery stops at this limit. For a connection
+   * on another node, it is the smallest window.
+   */
   public static final int UNWRITTEN_BYTES_MAX = 256 << 10;
 
   /** The lower limit that applies while the node is low on memory. */

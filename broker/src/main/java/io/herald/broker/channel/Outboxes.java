@@ -15,6 +15,8 @@ import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.routing.MessageCounts;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.SendWindow;
 import io.herald.protocol.message.Headers;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -190,6 +192,7 @@ final class Outboxes {
     final Counts stats;
     private final LongConsumer delivered;
     private final DeliveryMemory memory;
+    private final SendWindow window; // null if the consumer is local
     private List<FrameSlice> slices = new ArrayList<>();
     private long unwrittenBytes;
     private long countedBytes; // see DeliveryMemory
@@ -206,6 +209,7 @@ final class Outboxes {
       this.messages = MessageCounts.ofChannel(id, partition);
       this.connection = consumer.connection();
       this.isLocal = consumer.isLocal();
+      this.window = isLocal ? null : new SendWindow(Subscriber.UNWRITTEN_BYTES_MAX);
       this.headers = consumer.headers();
       this.stats = consumer.stats().partition(partition);
       this.delivered = delivered;
@@ -237,6 +241,7 @@ final class Outboxes {
       } else {
         DeliverParts.of(slices, REMOTE_BYTES_MAX)
             .forEach(part -> tell(new Deliver(partition, part)));
+        window.update(unwrittenBytes, NodeClock.monotonicNanos());
       }
       slices = new ArrayList<>();
     }
@@ -250,6 +255,9 @@ final class Outboxes {
     private void written(long bytes) {
       unwrittenBytes = Math.max(0, unwrittenBytes - bytes);
       count();
+      if (!isLocal) {
+        window.update(unwrittenBytes, NodeClock.monotonicNanos());
+      }
     }
 
     private void count() {
@@ -267,10 +275,16 @@ final class Outboxes {
      * limit.
      */
     private boolean isOverfull() {
-      boolean isShort = memory.isLow();
-      int most = isShort ? Subscriber.UNWRITTEN_BYTES_SHORT : Subscriber.UNWRITTEN_BYTES_MAX;
+      long most = unwrittenBytesMax();
       held = unwrittenBytes > (held ? most / 2 : most);
       return held;
+    }
+
+    private long unwrittenBytesMax() {
+      if (memory.isLow()) {
+        return Subscriber.UNWRITTEN_BYTES_SHORT;
+      }
+      return isLocal || !memory.isWithinMinimum() ? Subscriber.UNWRITTEN_BYTES_MAX : window.bytes();
     }
   }
 }

@@ -20,12 +20,14 @@ import java.util.concurrent.CompletionStage;
  * Shared by all connections of a node.
  *
  * @param version the nsqd version in the reply to IDENTIFY
+ * @param isStoreShared whether publishes may have to travel to other nodes
  * @param requiresTls whether every command except IDENTIFY requires TLS
  * @param tls the node's certificate; empty if TLS is not available
  */
 public record ConnectionContext(
     BrokerSettings settings,
     String version,
+    boolean isStoreShared,
     TopicDirectory directory,
     ActorRef<TopicsProtocol.Command> topics,
     BrokerStats stats,

@@ -210,7 +210,7 @@ final class ConnectionSession {
   boolean wantsInput() {
     return takesCommands()
         && (reservation == null || reservation.hasRoom())
-        && !publishing.isFull()
+        && !publishing.isFull(clientMemory)
         && (subscription == null || !subscription.isFull())
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
@@ -764,7 +764,7 @@ final class ConnectionSession {
     if (isReceivingLargePublish()
         && takesCommands()) { // otherwise the delay is not the client's fault
       try {
-        reservation.tick(decoder.bufferedBytes(), publishing.isFull());
+        reservation.tick(decoder.bufferedBytes(), publishing.isFull(clientMemory));
       } catch (ProtocolException late) {
         refuse(late);
       }

@@ -22,6 +22,8 @@ import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.SendWindow;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;
@@ -51,8 +53,8 @@ import java.util.Optional;
  * be stored again.
  */
 final class Publishing {
-  /** Reading from the socket pauses when unacknowledged publishes exceed this size. */
-  private static final int UNANSWERED_BYTES_MAX = 1 << 20;
+  /** The smallest window for unacknowledged publishes, and the only one on the embedded store. */
+  private static final int WINDOW_BYTES_MIN = 1 << 20;
 
   /**
    * Ticks after which a publish to an unavailable partition is rejected, if a different
@@ -62,7 +64,6 @@ final class Publishing {
   private static final int UNAVAILABLE_TICKS_MAX = 25;
 
   private final TopicDirectory directory;
-  private final ClientMemory memory;
   private final long connection;
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
@@ -70,6 +71,8 @@ final class Publishing {
   private final PublishAdmission admission;
   private final Throttle throttle;
   private final AppendSender sender;
+  private final boolean isStoreShared;
+  private final SendWindow window = new SendWindow(WINDOW_BYTES_MIN);
   private PublishMetadata metadata;
   private ClientAuth auth = ClientAuth.NONE; // the one that is in the metadata
   private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
@@ -112,14 +115,14 @@ final class Publishing {
       ClientStats stats) {
     this.directory = context.directory();
     this.sender = new AppendSender(directory, context.topics(), connection, self.narrow());
-    this.memory = context.connections().memory();
+    this.isStoreShared = context.isStoreShared();
     this.connection = connection;
     this.self = self;
     this.outbound = outbound;
     this.stats = stats;
     this.metadata = PublishMetadata.of(stats.remoteAddress());
     this.admission = new PublishAdmission(context.stats().traffic(), directory, metadata);
-    this.throttle = new Throttle(admission, memory);
+    this.throttle = new Throttle(admission, context.connections().memory());
   }
 
   void identified(NegotiatedSettings client) {
@@ -326,6 +329,13 @@ final class Publishing {
     admission.endChunk();
     collectors.clear();
     collectedBytes = 0;
+    updateWindow();
+  }
+
+  private void updateWindow() {
+    if (isStoreShared) {
+      window.update(sender.unansweredBytes(), NodeClock.monotonicNanos());
+    }
   }
 
   /** Estimated memory of all accepted publishes that have not been acknowledged. */
@@ -333,10 +343,18 @@ final class Publishing {
     return sender.unansweredBytes() + collectedBytes + (held == null ? 0 : sizeBytes(held));
   }
 
-  /** Whether so much data is unacknowledged that reading from the socket must pause. */
-  boolean isFull() {
+  /**
+   * Whether so much data is unacknowledged that reading from the socket must pause. The window
+   * grows only within the topic's minimum of the budget, so that it slows down no other topic.
+   *
+   * @param memory the view that this connection is charged to
+   */
+  boolean isFull(ClientMemory memory) {
     long bytes = sender.unansweredBytes();
-    return bytes > UNANSWERED_BYTES_MAX || (bytes > 0 && memory.isHalfFull());
+    if (bytes > WINDOW_BYTES_MIN && (bytes > window.bytes() || !memory.budget().isGuaranteed(0))) {
+      return true;
+    }
+    return bytes > 0 && memory.isHalfFull();
   }
 
   /** Whether a command is held, in which case later commands must not be executed. */
@@ -394,6 +412,7 @@ final class Publishing {
 
   void replied(AppendReply reply) {
     sender.replied(reply);
+    updateWindow();
   }
 
   /** Handles a reply after the connection has closed. Nothing is resent. */

@@ -4,8 +4,10 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.delivery.DedupWindow;
+import io.herald.broker.publish.AppendSender;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.SendWindow;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
@@ -30,6 +32,9 @@ import java.util.function.Predicate;
  * is never split, so an MPUB is stored atomically. An append with a known deduplication key is not
  * written, but is acknowledged only when it reaches the head of the queue, because until then the
  * first message with that key may still be in progress.
+ *
+ * <p>A partition stores one batch per round trip, so on a long link, batches grow with a {@link
+ * SendWindow}.
  */
 final class AppendQueue {
   /** The disk space to allow for a batch's metadata, and for new files. */
@@ -38,7 +43,9 @@ final class AppendQueue {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private final int partition;
-  private final int batchBytesMax; // unless a single append is larger
+  private final int batchBytesMax; // unless a single append is larger, or batches have grown
+  private final int grownBytesMax;
+  private final SendWindow window;
   private final DedupWindow keys;
   private final Deque<Append> waiting = new ArrayDeque<>();
   private long earliestMillis = Long.MAX_VALUE; // startup time, or when the clock stepped back
@@ -47,7 +54,14 @@ final class AppendQueue {
   private long writingSinceNanos; // when the oldest append being written arrived
 
   AppendQueue(int partition, int batchBytesMax, DedupWindow keys) {
+    this(partition, batchBytesMax, batchBytesMax, keys);
+  }
+
+  /** Creates a queue whose batches can grow from {@code batchBytesMax} to {@code grownBytesMax}. */
+  AppendQueue(int partition, int batchBytesMax, int grownBytesMax, DedupWindow keys) {
     this.partition = partition;
+    this.grownBytesMax = grownBytesMax;
+    this.window = new SendWindow(batchBytesMax);
     this.batchBytesMax = batchBytesMax;
     this.keys = keys;
   }
@@ -66,10 +80,15 @@ final class AppendQueue {
   /** An upper bound for the size of the next batch; the queue must not be empty. */
   long nextBytesMax() {
     long bytes = OVERHEAD_BYTES_MAX;
-    for (var each = waiting.iterator(); each.hasNext() && bytes < batchBytesMax; ) {
+    long most = grownBytes();
+    for (var each = waiting.iterator(); each.hasNext() && bytes < most; ) {
       bytes += each.next().sizeBytes();
     }
-    return Math.max(Math.min(bytes, batchBytesMax), waiting.getFirst().sizeBytes());
+    return Math.max(Math.min(bytes, most), waiting.getFirst().sizeBytes());
+  }
+
+  private long grownBytes() {
+    return Math.min(grownBytesMax, window.bytes());
   }
 
   /** The first append of the next batch; the queue must not be empty. */
@@ -124,7 +143,8 @@ final class AppendQueue {
   MessageBatch nextBatch(long baseOffset, long timestampNanos) {
     long nowMillis = timestampNanos / NANOS_PER_MILLI;
     writingSinceNanos = waitingSinceNanos;
-    while (!waiting.isEmpty() && writing.takes(waiting.peekFirst(), batchBytesMax)) {
+    long grownBytes = grownBytes();
+    while (!waiting.isEmpty() && writing.takes(waiting.peekFirst(), batchBytesMax, grownBytes)) {
       Append append = waiting.pollFirst();
       long first = firstOffset(append, nowMillis);
       if (first == DedupWindow.NONE) {
@@ -139,6 +159,7 @@ final class AppendQueue {
     if (writing.isEmpty()) {
       return null;
     }
+    window.update(writing.encodedBytesMax, waitingSinceNanos);
     long keptFrom = 0;
     if (writing.hasKeys()) {
       keys.evict(nowMillis);
@@ -158,8 +179,13 @@ final class AppendQueue {
       keys.add(entry.key(), entry.offset(), batch.publishedMillis());
     }
     long bodyBytes = writing.acknowledge(partition, batch.baseOffset());
-    writing = new Batch();
+    endWrite();
     return bodyBytes;
+  }
+
+  private void endWrite() {
+    writing = new Batch();
+    window.update(0, NodeClock.monotonicNanos());
   }
 
   /**
@@ -208,7 +234,7 @@ final class AppendQueue {
   private void answerWriting(Consumer<Append> answer) {
     writing.appends.forEach(answer);
     writing.duplicates.forEach(answer);
-    writing = new Batch();
+    endWrite();
   }
 
   private void answerWaiting(Consumer<Append> answer) {
@@ -225,6 +251,7 @@ final class AppendQueue {
     private Deferrals deferrals = Deferrals.NONE;
     private final Headers.Builder headers = new Headers.Builder();
     private int bytes;
+    private long encodedBytesMax;
     private int count;
 
     /** The position of the first message with each key; null if there are no keys. */
@@ -241,9 +268,19 @@ final class AppendQueue {
       return keys != null;
     }
 
-    boolean takes(Append append, int bytesMax) {
+    /** A character of a header takes up to three bytes, and each append names its publisher. */
+    private static long encodedBytesMax(Append append) {
+      long headerBytes = append.metadata().headers().sizeBytes();
+      return append.frames().length + 3 * headerBytes + AppendSender.APPEND_BYTES;
+    }
+
+    /** A grown batch is closer to the store's limit for a write, so its size is not an estimate. */
+    boolean takes(Append append, int bytesMax, long grownBytes) {
+      boolean fits =
+          bytes + headers.sizeBytes() + append.sizeBytes() <= bytesMax
+              || encodedBytesMax + encodedBytesMax(append) <= grownBytes;
       return appends.isEmpty()
-          || (bytes + headers.sizeBytes() + append.sizeBytes() <= bytesMax
+          || (fits
               && append.metadata().audience().equals(audience)
               && append.metadata().messageKeys().isEmpty()); // they may repeat those in this batch
     }
@@ -269,6 +306,7 @@ final class AppendQueue {
       deferrals = deferrals.and(append.deferrals().shifted(count));
       headers.add(append.metadata().headers(), count);
       bytes += append.frames().length;
+      encodedBytesMax += encodedBytesMax(append);
       count += append.count();
     }
 

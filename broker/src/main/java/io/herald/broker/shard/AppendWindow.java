@@ -3,6 +3,8 @@ package io.herald.broker.shard;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.publish.AppendSender;
+import io.herald.cluster.runtime.SendWindow;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
@@ -11,8 +13,8 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * Queues appends for a partition on another node. The number and total size of in-flight appends
- * are limited, and the rest wait in order. Each append gets exactly one reply, either from the
+ * Queues appends for a partition on another node. A {@link SendWindow} limits the in-flight
+ * appends, and the rest wait in order. Their publishers hold the memory for all of them. Each append gets exactly one reply, either from the
  * partition or when its deadline expires.
  */
 final class AppendWindow {
@@ -22,6 +24,7 @@ final class AppendWindow {
   private final Map<Long, Outstanding> sent =
       new LinkedHashMap<>(); // in flight, by token, oldest first
   private final Deque<Outstanding> waiting = new ArrayDeque<>();
+  private final SendWindow window;
   private long sentBytes;
   private long lastToken;
 
@@ -30,8 +33,13 @@ final class AppendWindow {
 
   private record Outstanding(Append append, long deadlineNanos) {
     int bytes() {
-      return append.sizeBytes();
+      return bytesOf(append);
     }
+  }
+
+  /** The size of an append, which also covers its publisher and keys in a message. */
+  static int bytesOf(Append append) {
+    return append.sizeBytes() + AppendSender.APPEND_BYTES;
   }
 
   /** The partition's replies to {@code answers} must be passed to {@link #answered}. */
@@ -39,20 +47,26 @@ final class AppendWindow {
     this.answers = answers;
     this.settings = settings;
     this.sender = sender;
+    this.window = new SendWindow(settings.windowBytesMin());
   }
 
   /** Adds an append, which is sent immediately or after earlier ones complete. */
   void add(Append append, long nowNanos) {
     waiting.add(new Outstanding(append, nowNanos + settings.appendDeadline().toNanos()));
-    sendNext();
+    sendNext(nowNanos);
   }
 
   /** Handles a reply from the partition. Late replies are ignored. */
-  void answered(AppendReply reply) {
+  void answered(AppendReply reply, long nowNanos) {
     if (reply instanceof AppendReply.AllAppended all) {
-      all.replies().forEach(this::answered);
-      return;
+      all.replies().forEach(this::complete);
+    } else {
+      complete(reply);
     }
+    sendNext(nowNanos);
+  }
+
+  private void complete(AppendReply reply) {
     Outstanding answered = sent.remove(reply.token());
     if (answered == null) {
       return;
@@ -62,7 +76,6 @@ final class AppendWindow {
       firstRejectedToken = Math.min(firstRejectedToken, reply.token());
     }
     answered.append().replyTo().tell(reply.withToken(answered.append().token()));
-    sendNext();
   }
 
   /**
@@ -82,7 +95,7 @@ final class AppendWindow {
     while (!waiting.isEmpty() && nowNanos - waiting.peek().deadlineNanos() >= 0) {
       waiting.remove().append().refuse(reason); // it was never sent
     }
-    sendNext();
+    sendNext(nowNanos);
   }
 
   /** Returns unsent appends to their publishers. */
@@ -115,7 +128,8 @@ final class AppendWindow {
     sentBytes = 0;
   }
 
-  private void sendNext() {
+  private void sendNext(long nowNanos) {
+    window.update(sentBytes, nowNanos);
     while (!waiting.isEmpty() && hasCapacityFor(waiting.peek().bytes())) {
       Outstanding next = waiting.remove();
       long token = ++lastToken;
@@ -123,10 +137,11 @@ final class AppendWindow {
       sentBytes += next.bytes();
       sender.accept(next.append().withReplyTo(token, answers));
     }
+    window.update(sentBytes, nowNanos);
   }
 
   private boolean hasCapacityFor(int bytes) {
     return sent.isEmpty()
-        || (sent.size() < settings.windowCount() && sentBytes + bytes <= settings.windowBytes());
+        || (sent.size() < settings.windowCount() && sentBytes + bytes <= window.bytes());
   }
 }

@@ -130,7 +130,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     } else if (command == SendBatch.INSTANCE) {
       sendBatch();
     } else if (command instanceof Answered answered) {
-      appends.answered(answered.reply());
+      appends.answered(answered.reply(), NodeClock.monotonicNanos());
       return isGone && appends.isEmpty() ? Behaviors.stopped() : this;
     } else if (command instanceof Subscribe subscribe) {
       getContext()
@@ -163,14 +163,15 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
 
   /** Each message between nodes costs a TLS record and a system call, so appends share them. */
   private void addToBatch(Append append) {
-    if (batchBytes + append.sizeBytes() > BATCH_BYTES_MAX) {
+    int bytes = AppendWindow.bytesOf(append);
+    if (batchBytes + bytes > BATCH_BYTES_MAX) {
       sendBatch();
     }
     if (batch.isEmpty()) {
       getContext().getSelf().tell(SendBatch.INSTANCE);
     }
     batch.add(append);
-    batchBytes += append.sizeBytes();
+    batchBytes += bytes;
   }
 
   private void sendBatch() {

@@ -8,14 +8,14 @@ import java.time.Duration;
  *
  * @param appendDeadline maximum time to wait for the reply to an append
  * @param lateAnswers time to wait for late replies from a node that may be dead
- * @param windowBytes maximum total size of in-flight appends per partition
+ * @param windowBytesMin the smallest window for in-flight appends per partition
  * @param windowCount maximum number of in-flight appends per partition
  * @param subscribeRetry the retry interval for an unconfirmed subscription
  */
 record RemoteSettings(
     Duration appendDeadline,
     Duration lateAnswers,
-    long windowBytes,
+    long windowBytesMin,
     int windowCount,
     Duration subscribeRetry) {
 
@@ -24,7 +24,7 @@ record RemoteSettings(
     return new RemoteSettings(
         remote.getDuration("append-deadline"),
         remote.getDuration("late-answers"),
-        remote.getBytes("append-window-bytes"),
+        remote.getBytes("append-window-bytes-min"),
         remote.getInt("append-window-count"),
         remote.getDuration("subscribe-retry"));
   }

@@ -69,6 +69,7 @@ final class SessionFixture {
         new ConnectionContext(
             Settings.defaults().broker(),
             "1.3.0",
+            true,
             directory,
             topics.ref(),
             new BrokerStats(Instant.EPOCH, 10_000, traffic),

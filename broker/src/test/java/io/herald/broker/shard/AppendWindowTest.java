@@ -20,13 +20,16 @@ import org.junit.jupiter.api.Test;
 class AppendWindowTest {
   private static final long SECOND = Duration.ofSeconds(1).toNanos();
 
+  /** The unit of all sizes, which makes the overhead of an append negligible. */
+  private static final int UNIT = 100;
+
   private final TestInbox<AppendReply> publisher = TestInbox.create();
   private final List<Integer> sent = new ArrayList<>(); // by the publisher's token
   private final List<Long> tokens = new ArrayList<>();
   private final AppendWindow window =
       new AppendWindow(
           new RemoteSettings(
-              Duration.ofSeconds(10), Duration.ofMillis(500), 1000, 4, Duration.ofSeconds(5)),
+              Duration.ofSeconds(10), Duration.ofMillis(500), 1000 * UNIT, 4, Duration.ofSeconds(5)),
           TestInbox.<AppendReply>create().getRef(),
           append -> {
             tokens.add(append.token());
@@ -37,7 +40,7 @@ class AppendWindowTest {
     window.add(
         new Append(
             token,
-            new byte[bytes],
+            new byte[bytes * UNIT],
             1,
             (int) token, // the window assigns a new one
             Deferrals.NONE,
@@ -52,10 +55,10 @@ class AppendWindowTest {
     append(71, 10, 0);
     append(72, 10, 0);
     append(73, 10, 0);
-    window.answered(new Appended(tokens.get(0), 0, false));
-    window.answered(new Rejected(tokens.get(1), "full"));
-    window.answered(new TopicGone(tokens.get(2)));
-    window.answered(new Unconfirmed(tokens.get(3), "it broke"));
+    window.answered(new Appended(tokens.get(0), 0, false), 0);
+    window.answered(new Rejected(tokens.get(1), "full"), 0);
+    window.answered(new TopicGone(tokens.get(2)), 0);
+    window.answered(new Unconfirmed(tokens.get(3), "it broke"), 0);
     assertThat(publisher.getAllReceived())
         .containsExactly(
             new Appended(70, 0, false),
@@ -70,8 +73,19 @@ class AppendWindowTest {
     append(2, 600, 0);
     append(3, 10, 0);
     assertThat(sent).containsExactly(1);
-    window.answered(new Appended(tokens.get(0), 0, false));
+    window.answered(new Appended(tokens.get(0), 0, false), 0);
     assertThat(sent).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void theWindowGrowsWithWhatALongLinkCompletes() {
+    for (int n = 1; n <= 6; n++) {
+      append(n, 900, 0);
+    }
+    window.answered(new Appended(tokens.get(0), 0, false), SECOND / 10);
+    assertThat(sent).containsExactly(1, 2);
+    window.answered(new Appended(tokens.get(1), 0, false), 2 * SECOND / 10);
+    assertThat(sent).containsExactly(1, 2, 3, 4);
   }
 
   @Test
@@ -80,7 +94,7 @@ class AppendWindowTest {
       append(n, 1, 0);
     }
     assertThat(sent).containsExactly(1, 2, 3, 4);
-    window.answered(new Appended(tokens.get(2), 0, false));
+    window.answered(new Appended(tokens.get(2), 0, false), 0);
     assertThat(sent).containsExactly(1, 2, 3, 4, 5);
   }
 
@@ -96,7 +110,7 @@ class AppendWindowTest {
     for (int n = 1; n <= 5; n++) {
       append(n, 1, 0);
     }
-    window.answered(new TopicGone(tokens.get(1)));
+    window.answered(new TopicGone(tokens.get(1)), 0);
     window.partitionGone(false, "it left");
     assertThat(publisher.getAllReceived().stream().map(Object::getClass).toList())
         .containsExactly(
@@ -122,7 +136,7 @@ class AppendWindowTest {
     append(1, 10, 0);
     window.expire(10 * SECOND, "no answer");
     publisher.getAllReceived();
-    window.answered(new Appended(tokens.get(0), 0, false));
+    window.answered(new Appended(tokens.get(0), 0, false), 0);
     assertThat(publisher.hasMessages()).isFalse();
   }
 
@@ -145,7 +159,7 @@ class AppendWindowTest {
                   Duration.ofSeconds(10),
                   Duration.ofMillis(500),
                   8 << 20,
-                  128,
+                  16_384,
                   Duration.ofSeconds(5)));
     } finally {
       kit.shutdownTestKit();

@@ -122,7 +122,7 @@ public final class SimulatedNode {
       akka.put(store + "roll-deleted-bytes", random.oneOf(1, 256) << 10);
       akka.put(store + "read-chunk-bytes", random.oneOf(4, 256) << 10);
       akka.put(store + "open-files-max", random.oneOf(8, 2048));
-      akka.put("herald.remote.append-window-count", random.oneOf(2, 128));
+      akka.put("herald.remote.append-window-count", random.oneOf(2, 16_384));
       akka.put("herald.topic-idle-timeout", random.oneOf(100, 1000, 30_000) + "ms");
       akka.put("akka.actor.default-dispatcher.throughput", random.oneOf(1, 64));
       List<String> flags =

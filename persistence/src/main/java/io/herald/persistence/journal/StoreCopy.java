@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * changes; it converges when it applies those changes in order. All methods block.
  */
 public final class StoreCopy {
-  /** A page ends with the first change that makes it exceed this size. */
+  /** The size of the first page. A page ends with the first change that exceeds its size. */
   public static final int PAGE_BYTES = 2 << 20;
 
   private final EmbeddedStore store;

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
@@ -112,8 +113,8 @@ class ReplicaRecoveryTest extends ThreeMachines {
         ((DiskMonitor) machines[0].replicas().peerDisks()).machines().get(machines[0].shardOf(ID));
     long index = source.snapshot().index();
     List<Position> all = List.of(Position.empty(ID));
-    assertThat(source.page(all, index, true).changes()).hasSize(1);
-    assertThatThrownBy(() -> source.page(all, index + 1000, true))
+    assertThat(source.page(all, index, true, StoreCopy.PAGE_BYTES).changes()).hasSize(1);
+    assertThatThrownBy(() -> source.page(all, index + 1000, true, StoreCopy.PAGE_BYTES))
         .isInstanceOf(BehindException.class);
   }
 

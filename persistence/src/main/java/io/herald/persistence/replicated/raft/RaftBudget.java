@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.persistence.journal.ByteThrottle;
+import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
@@ -22,6 +23,12 @@ public final class RaftBudget {
   private static final int SEGMENTS_PER_HEAP = 64;
 
   private static final long SEGMENT_BYTES_MAX = 32L << 20;
+
+  /** The pages of all catch-ups may have this fraction of the heap. */
+  private static final int HEAP_PER_PAGES = 16;
+
+  /** Far below the largest response on the Raft port. */
+  private static final long PAGE_BYTES_MAX = 16L << 20;
 
   private final ReplicaSettings settings;
   private final ByteThrottle received;
@@ -68,6 +75,13 @@ public final class RaftBudget {
   /** The size of a replica's decompressed entries above which the next one waits for the store. */
   static long expandedBytesMax(long heapBytes) {
     return (long) (SMALL_SHARE * queueBytes(1, heapBytes));
+  }
+
+  /** The largest page of a catch-up that a replica may send or request, in bytes. */
+  int pageBytesMax() {
+    long all = Runtime.getRuntime().maxMemory() / HEAP_PER_PAGES;
+    long share = all / Math.max(FULL_SHARES, listed.size());
+    return (int) Math.max(StoreCopy.PAGE_BYTES, Math.min(PAGE_BYTES_MAX, share));
   }
 
   /** How much of its Raft log each replica may retain now, in bytes. */

@@ -72,6 +72,11 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
    */
   private record Query(
       Kind kind, String id, List<Long> numbers, List<Position> positions, int groups) {
+    /** The size that a query for a page or file asks for, which is optional. */
+    long pageBytes() {
+      return numbers.size() > 2 ? numbers.get(2) : StoreCopy.PAGE_BYTES;
+    }
+
     /** Any other response would pass off the keys that a split has moved as missing. */
     void check(GroupKeys keys) throws IOException {
       if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT) {
@@ -101,8 +106,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
             case SNAPSHOT -> machine.snapshot();
             case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
             case PAGE ->
-                encode(machine.page(asked.positions(), numbers.get(0), numbers.get(1) == 1));
-            case FILE -> machine.file(numbers.get(0), asked.positions().get(0), numbers.get(1));
+                encode(machine.page(asked.positions(), numbers.get(0), numbers.get(1) == 1, asked.pageBytes()));
+            case FILE -> machine.file(numbers.get(0), asked.positions().get(0), numbers.get(1), asked.pageBytes());
             case CHARGE -> machine.charge(numbers.get(0));
             case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> machine.lengths();
@@ -179,14 +184,14 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /** Calls {@link ReplicaStateMachine#page} remotely. */
-  Page page(List<Position> positions, long index, boolean takesFiles) throws IOException {
+  Page page(List<Position> positions, long index, boolean takesFiles, long bytes) throws IOException {
     List<ByteBuffer> parts =
         Proposal.split(
             ask(
                 new Query(
                     Kind.PAGE,
                     "",
-                    List.of(index, takesFiles ? 1L : 0L),
+                    List.of(index, takesFiles ? 1L : 0L, bytes),
                     positions,
                     group.keys().groups())));
     if (parts.isEmpty()) {
@@ -196,12 +201,12 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /** Calls {@link ReplicaStateMachine#file} remotely. */
-  ByteBuffer file(StoreCopy.FileOffer file, long offset) throws IOException {
+  ByteBuffer file(StoreCopy.FileOffer file, long offset, long bytes) throws IOException {
     return ask(
         new Query(
             Kind.FILE,
             "",
-            List.of(file.first(), offset),
+            List.of(file.first(), offset, bytes),
             List.of(file.end()),
             group.keys().groups()));
   }

@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.SendWindow;
 import io.herald.persistence.journal.ByteThrottle;
+import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.FileOffer;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
@@ -11,7 +13,10 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** The source of a {@link CatchUp} on another node. Used by one thread at a time. */
+/**
+ * The source of a {@link CatchUp} on another node. It fetches one page at a time, whose size is a
+ * {@link SendWindow}. Used by one thread at a time.
+ */
 final class RemoteSource implements CatchUp.Source {
   /** Smaller responses are charged together, because that takes a request. */
   private static final long CHARGE_BYTES_MIN = 1 << 20;
@@ -23,6 +28,8 @@ final class RemoteSource implements CatchUp.Source {
   private final Check isOpen;
   private final Optional<ByteThrottle> throttle;
   private final CatchUpExemption exemption = new CatchUpExemption();
+  private final SendWindow window = new SendWindow(StoreCopy.PAGE_BYTES);
+  private final int pageBytesMax;
   private long unchargedBytes;
 
   /** Fails once the local replica has stopped, after which nothing may be written. */
@@ -36,7 +43,8 @@ final class RemoteSource implements CatchUp.Source {
    * @param index the Raft log index that the other replica must have applied
    * @param throttle this node's; if it is empty, the other node's does not apply either
    */
-  RemoteSource(RemoteReplica remote, long index, Check isOpen, Optional<ByteThrottle> throttle) {
+  RemoteSource(RemoteReplica remote, long index, Check isOpen, Optional<ByteThrottle> throttle, int pageBytesMax) {
+    this.pageBytesMax = pageBytesMax;
     this.remote = remote;
     this.index = index;
     this.isOpen = isOpen;
@@ -45,12 +53,27 @@ final class RemoteSource implements CatchUp.Source {
 
   @Override
   public Page read(List<Position> positions, boolean takesFiles) throws IOException {
-    return remote.page(positions, index, takesFiles);
+    long begun = System.nanoTime();
+    Page page = remote.page(positions, index, takesFiles, pageBytes());
+    received(page.changes().stream().mapToLong(ByteBuffer::remaining).sum(), begun);
+    return page;
   }
 
   @Override
   public ByteBuffer readFile(FileOffer file, long offset) throws IOException {
-    return remote.file(file, offset);
+    long begun = System.nanoTime();
+    ByteBuffer part = remote.file(file, offset, pageBytes());
+    received(part.remaining(), begun);
+    return part;
+  }
+
+  private long pageBytes() {
+    return Math.min(pageBytesMax, window.bytes());
+  }
+
+  private void received(long bytes, long requestedNanos) {
+    window.update(bytes, requestedNanos);
+    window.update(0, System.nanoTime());
   }
 
   @Override

@@ -541,18 +541,22 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * @throws BehindException if that index has not been applied, for example because this node
    *     restarted and lost the end of its logs
    */
-  public Page page(List<Position> positions, long index, boolean takesFiles) throws IOException {
+  public Page page(List<Position> positions, long index, boolean takesFiles, long bytes) throws IOException {
     var unused = appliedTo(index);
     pageServedNanos = System.nanoTime();
-    Page page = StoreCopy.read(store, positions, takesFiles, StoreCopy.PAGE_BYTES);
+    Page page = StoreCopy.read(store, positions, takesFiles, pageBytes(bytes));
     checkIsOpen(); // a node that has left the group deletes its logs
     return page;
   }
 
   /** Reads part of a file that a page has offered; see {@link StoreCopy#readFile}. */
-  ByteBuffer file(long first, Position end, long offset) throws IOException {
+  ByteBuffer file(long first, Position end, long offset, long bytes) throws IOException {
     pageServedNanos = System.nanoTime();
-    return StoreCopy.readFile(store, first, end, offset, StoreCopy.PAGE_BYTES);
+    return StoreCopy.readFile(store, first, end, offset, pageBytes(bytes));
+  }
+
+  private int pageBytes(long wanted) {
+    return (int) Math.min(wanted, budget.pageBytesMax());
   }
 
   /** Counts bytes that another replica has fetched against this node's catch-up rate. */
@@ -695,7 +699,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   private CatchUp catchUp(RemoteReplica remote, long index, Optional<ByteThrottle> throttle) {
-    return new CatchUp(store, new RemoteSource(remote, index, this::checkIsOpen, throttle));
+    return new CatchUp(store, new RemoteSource(remote, index, this::checkIsOpen, throttle, budget.pageBytesMax()));
   }
 
   private void checkIsOpen() throws IOException {

@@ -1,0 +1,92 @@
+package io.herald.cluster.runtime;
+
+import java.time.Duration;
+
+/**
+ * How many bytes a sender may have in flight to another node: as many as the path has completed in
+ * the last four round trips, but in no more than the last second. A long path therefore gets the
+ * window that fills it, while a short or slow one keeps the minimum and builds no long queue. The
+ * caller limits the result to its memory budget (decision 92).
+ *
+ * <p>Any queue lengthens the round trip, so a longer one counts only if it began on an idle path.
+ * Not thread-safe.
+ */
+public final class SendWindow {
+  /** Under load, a write waits for up to two others, so three round trips would not allow growth. */
+  private static final int ROUND_TRIPS = 4;
+
+  /** A tenth of the deadline of an append. */
+  private static final long PERIOD_NANOS_MAX = Duration.ofSeconds(1).toNanos();
+
+  private static final long NOT_TIMED = -1;
+
+  private final long bytesMin;
+  private long inFlightBytes;
+  private long periodNanos = PERIOD_NANOS_MAX;
+  private long periodStartNanos;
+  private long completedBytes; // in the current period
+  private long previousBytes; // in the period before
+
+  // One send at a time is timed.
+  private long bytesBeforeTimed = NOT_TIMED;
+  private long timedSinceNanos;
+  private boolean wasIdle;
+
+  /** Creates a window that starts at {@code bytesMin} and never falls below it. */
+  public SendWindow(long bytesMin) {
+    this.bytesMin = bytesMin;
+  }
+
+  /** The current size in bytes. */
+  public long bytes() {
+    return Math.max(bytesMin, Math.max(previousBytes, completedBytes));
+  }
+
+  /**
+   * Reports the bytes that are now in flight. An increase counts as sent, and a decrease as
+   * completed, so call this between the two.
+   *
+   * @param nowNanos monotonic time
+   */
+  public void update(long bytes, long nowNanos) {
+    if (bytes > inFlightBytes) {
+      sent(nowNanos);
+    } else if (bytes < inFlightBytes) {
+      completed(inFlightBytes - bytes, nowNanos);
+    }
+    inFlightBytes = bytes;
+  }
+
+  private void sent(long nowNanos) {
+    if (bytesBeforeTimed == NOT_TIMED) {
+      bytesBeforeTimed = inFlightBytes;
+      timedSinceNanos = nowNanos;
+      wasIdle = inFlightBytes == 0;
+    }
+    if (inFlightBytes == 0) {
+      periodStartNanos = completedBytes + previousBytes == 0 ? nowNanos : periodStartNanos;
+      endPeriodIfDue(nowNanos);
+    }
+  }
+
+  private void completed(long bytes, long nowNanos) {
+    if (bytes <= bytesBeforeTimed) {
+      bytesBeforeTimed -= bytes;
+    } else if (bytesBeforeTimed != NOT_TIMED) {
+      bytesBeforeTimed = NOT_TIMED;
+      long measured = Math.max(1, ROUND_TRIPS * (nowNanos - timedSinceNanos));
+      periodNanos = Math.min(measured, wasIdle ? PERIOD_NANOS_MAX : periodNanos);
+    }
+    completedBytes += bytes;
+    endPeriodIfDue(nowNanos);
+  }
+
+  private void endPeriodIfDue(long nowNanos) {
+    long elapsed = nowNanos - periodStartNanos;
+    if (elapsed >= periodNanos) {
+      previousBytes = (long) ((double) completedBytes * periodNanos / elapsed);
+      completedBytes = 0;
+      periodStartNanos = nowNanos;
+    }
+  }
+}
