@@ -130,6 +130,11 @@ final class CassandraNodeStore implements NodeStore {
   }
 
   @Override
+  public Optional<String> uniqueName() {
+    return Optional.of(schemaId);
+  }
+
+  @Override
   public void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {
     leases.observe(reachable, damper);
   }

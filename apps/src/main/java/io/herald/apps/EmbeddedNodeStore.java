@@ -17,6 +17,7 @@ import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.journal.DirectoryName;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -44,6 +45,7 @@ final class EmbeddedNodeStore implements NodeStore {
   private final Settings settings;
   private final DataDirectory directory;
   private EmbeddedStore store;
+  private volatile String uniqueName;
 
   EmbeddedNodeStore(Settings settings, DataDirectory directory) {
     this.settings = settings;
@@ -58,6 +60,7 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public BrokerStore open(ActorSystem<?> system) {
     store = EmbeddedStore.of(system);
+    uniqueName = DirectoryName.of(directory.path());
     SealedSegments.compress(store);
     // This node owns everything in its data directory, which is locked.
     return forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());
@@ -102,6 +105,11 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public CompletionStage<Done> recover() {
     return store.findMissing().thenApply(reports -> Done.getInstance());
+  }
+
+  @Override
+  public Optional<String> uniqueName() {
+    return Optional.of(uniqueName);
   }
 
   @Override

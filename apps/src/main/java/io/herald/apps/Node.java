@@ -53,6 +53,7 @@ import io.herald.lookup.tcp.LookupListener;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.message.VisitedSites;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.protocol.text.GoDuration;
@@ -318,6 +319,7 @@ final class Node {
             broker.listen(
                 address.listenAddress(),
                 HeraldVersion.NSQ_VERSION,
+                () -> store.uniqueName().map(VisitedSites::idOf).orElse(""),
                 tls,
                 authenticator,
                 AuditLog.auditing(new YouzanCommands(broker))));

@@ -78,6 +78,12 @@ interface NodeStore extends AutoCloseable {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
+  /**
+   * A name that all nodes of this store share, that survives restarts, and that no other store has.
+   * Empty until this node has joined its cluster. Available after {@link #open}; does not block.
+   */
+  Optional<String> uniqueName();
+
   default Duration recoveryLimit() {
     return Node.START_DEADLINE;
   }

@@ -182,6 +182,11 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
+  public Optional<String> uniqueName() {
+    return replicas.clusterId();
+  }
+
+  @Override
   public void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {
     replicas.observe(reachable, damper);
   }

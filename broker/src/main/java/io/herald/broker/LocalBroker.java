@@ -460,6 +460,7 @@ public final class LocalBroker implements Broker {
   public CompletionStage<TcpListener> listen(
       SocketAddress address,
       String version,
+      Supplier<String> siteId,
       Optional<ServerTls> tls,
       Authenticator authenticator,
       ConnectionContext.Administration administration) {
@@ -468,6 +469,7 @@ public final class LocalBroker implements Broker {
         new ConnectionContext(
             settings.broker(),
             version,
+            siteId,
             settings.store().store().isShared(),
             directory,
             topics,

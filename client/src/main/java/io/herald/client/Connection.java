@@ -116,6 +116,7 @@ final class Connection implements AutoCloseable {
   private long messageTimeoutMillis;
   private boolean supportsHeaders;
   private boolean supportsTimestamps;
+  private String siteId = "";
   private volatile Thread writer;
   private volatile Thread restingReader; // the run thread, while other threads may read
   private volatile boolean hasOtherRead; // since that thread last checked
@@ -167,6 +168,11 @@ final class Connection implements AutoCloseable {
     return supportsTimestamps;
   }
 
+  /** See {@link Message#siteId}. */
+  String siteId() {
+    return siteId;
+  }
+
   boolean isClosed() {
     return isClosed;
   }
@@ -195,6 +201,10 @@ final class Connection implements AutoCloseable {
     messageTimeoutMillis = granted.path("msg_timeout").asLong();
     supportsHeaders = granted.path("headers").asBoolean();
     supportsTimestamps = granted.path("timestamps").asBoolean();
+    siteId = granted.path("site_id").asText();
+    if (siteId.isEmpty() && granted.has("site_id")) {
+      throw new IOException("the node has not joined its cluster yet");
+    }
     encrypt(granted);
     compress(granted);
     authenticate(granted);
@@ -219,6 +229,7 @@ final class Connection implements AutoCloseable {
         .put("partition_keys", true)
         .put("message_ids", true)
         .put("timestamps", true)
+        .put("site_id", true)
         .put("heartbeat_interval", settings.value(HEARTBEAT_INTERVAL).toMillis())
         .put("sample_rate", settings.value(SAMPLE_RATE))
         .put("tls_v1", settings.value(TLS_V1))

@@ -393,6 +393,11 @@ public final class Consumer implements AutoCloseable {
     }
 
     @Override
+    public String siteId() {
+      return connection.siteId();
+    }
+
+    @Override
     public long number() {
       return number;
     }

@@ -46,6 +46,8 @@ public final class Message {
 
     String address();
 
+    String siteId();
+
     long number();
 
     boolean isTopicOrdered();
@@ -123,6 +125,11 @@ public final class Message {
     @Override
     public String address() {
       return "127.0.0.1:0";
+    }
+
+    @Override
+    public String siteId() {
+      return "";
     }
 
     @Override
@@ -244,6 +251,14 @@ public final class Message {
   /** The address of the broker that delivered it. */
   public String broker() {
     return session.address();
+  }
+
+  /**
+   * Identifies the cluster or independent node that delivered it, whichever address was used. Empty
+   * with nsqd.
+   */
+  public String siteId() {
+    return session.siteId();
   }
 
   /**

@@ -12,11 +12,13 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
@@ -27,6 +29,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -117,6 +120,7 @@ public final class Producer implements AutoCloseable {
       Executors.newSingleThreadScheduledExecutor(
           task -> Link.daemon("herald-producer-clock", task));
 
+  private final CompletableFuture<Void> areSitesKnown = new CompletableFuture<>();
   private final Callbacks callbacks;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition hasSpace = lock.newCondition();
@@ -143,7 +147,7 @@ public final class Producer implements AutoCloseable {
     tracing = Tracing.of(settings);
     callbacks = new Callbacks(settings.value(EXECUTOR), this::addAnswered);
     clock.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
-    builder.brokers.forEach(address -> connect(address, true));
+    connect(builder.brokers, true);
     discovery =
         builder.lookups.isEmpty()
             ? null
@@ -497,21 +501,57 @@ public final class Producer implements AutoCloseable {
     } finally {
       lock.unlock();
     }
-    addresses.forEach(address -> connect(address, false));
+    connect(addresses, false);
   }
 
-  private void connect(String address, boolean isFixed) {
-    Broker broker = new Broker(address, isFixed);
+  /** Adds all brokers before it starts any, so that {@link #siteIds} waits for each of them. */
+  private void connect(Collection<String> addresses, boolean isFixed) {
+    List<Broker> added = new ArrayList<>();
     lock.lock();
     try {
-      if (isClosed || brokers.stream().anyMatch(known -> known.address().equals(address))) {
-        return;
+      for (String address : addresses) {
+        if (!isClosed && brokers.stream().noneMatch(known -> known.address().equals(address))) {
+          Broker broker = new Broker(address, isFixed);
+          brokers.add(broker);
+          added.add(broker);
+        }
       }
-      brokers.add(broker);
     } finally {
       lock.unlock();
     }
-    broker.start();
+    added.forEach(Link::start);
+  }
+
+  /**
+   * The {@linkplain Message#siteId sites} of the brokers that this producer has reached.
+   *
+   * @return completes once each broker has been tried and one has responded. Fails with an {@link
+   *     IOException} if the producer is closed before that
+   */
+  public CompletionStage<Set<String>> siteIds() {
+    return areSitesKnown.thenApply(known -> reachedSites());
+  }
+
+  private Set<String> reachedSites() {
+    lock.lock();
+    try {
+      return brokers.stream()
+          .map(broker -> broker.siteId)
+          .filter(site -> site != null && !site.isEmpty())
+          .collect(Collectors.toUnmodifiableSet());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Called with the lock after each attempt to connect. The callbacks need another thread. */
+  private void checkSites() {
+    if (!areSitesKnown.isDone()
+        && brokers.stream().anyMatch(broker -> broker.siteId != null)
+        && brokers.stream().allMatch(broker -> broker.siteId != null || broker.failures > 0)) {
+      areSitesKnown.completeAsync(
+          () -> null, task -> Link.daemon("herald-producer-sites", task).start());
+    }
   }
 
   /** A broker and the messages assigned to it. Its fields are guarded by the lock. */
@@ -520,6 +560,7 @@ public final class Producer implements AutoCloseable {
     private final Outbox outbox = new Outbox(batchBytesMax, keys, this::wake);
     private boolean wasForOneThread; // refers to the last response
     private int failures;
+    private String siteId; // null until it has been reached
     private boolean isRejecting; // its messages are reassigned when the connection has closed
     private volatile Connection connection;
 
@@ -605,6 +646,8 @@ public final class Producer implements AutoCloseable {
         }
         connection = opened;
         failures = 0;
+        siteId = opened.siteId();
+        checkSites();
         connected.add(this);
         brokers.stream().filter(broker -> broker.failures > 1).forEach(Broker::reassignAll);
         while (!stranded.isEmpty()) {
@@ -626,6 +669,7 @@ public final class Producer implements AutoCloseable {
         connected.remove(this);
         resent.add(outbox.retryAll());
         failures++;
+        checkSites();
         if (failures > 1 || isRejecting) {
           reassignAll(); // the broker is unlikely to be usable soon
         }
@@ -906,6 +950,7 @@ public final class Producer implements AutoCloseable {
     } finally {
       lock.unlock();
     }
+    areSitesKnown.completeExceptionally(new IOException("no broker was reached" + problems()));
     awaitAll(System.nanoTime() + settings.nanos(CLOSE_TIMEOUT));
     if (discovery != null) {
       discovery.stop();

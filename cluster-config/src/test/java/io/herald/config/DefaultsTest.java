@@ -165,6 +165,8 @@ class DefaultsTest {
                 "--segment-bytes=2MiB")
             .store();
     assertThat(copies.batchBytesMax()).isEqualTo(512 << 10);
+    assertThat(copies.grownBatchBytesMax()).isEqualTo(512 << 10);
+    assertThat(settings.store().grownBatchBytesMax()).isEqualTo(1 << 20);
   }
 
   @Test

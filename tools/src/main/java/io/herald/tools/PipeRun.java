@@ -209,6 +209,9 @@ final class PipeRun implements AutoCloseable {
       if (now.received() > 0) {
         line += ", %.1f s behind".formatted(now.lagNanos() / 1e9);
       }
+      if (now.skipped() > 0) {
+        line += ", %,d skipped".formatted(now.skipped());
+      }
       if (now.refused() > 0) {
         line += ", %,d retries".formatted(now.refused());
       }
@@ -243,6 +246,10 @@ final class PipeRun implements AutoCloseable {
       count("received", "Messages received.", Pipe.Stats::received);
       count("stored", "Messages stored by the output.", Pipe.Stats::stored);
       count("dropped", "Messages dropped by a step.", Pipe.Stats::dropped);
+      count(
+          "skipped",
+          "Messages not copied to a site that they had already passed through.",
+          Pipe.Stats::skipped);
       count(
           "retries", "Failed attempts to store a message, which are retried.", Pipe.Stats::refused);
       count(

@@ -15,11 +15,13 @@ import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.CommandDecoder;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * Shared by all connections of a node.
  *
  * @param version the nsqd version in the reply to IDENTIFY
+ * @param siteId identifies the store to pipes; empty until this node has joined its cluster
  * @param isStoreShared whether publishes may have to travel to other nodes
  * @param requiresTls whether every command except IDENTIFY requires TLS
  * @param tls the node's certificate; empty if TLS is not available
@@ -27,6 +29,7 @@ import java.util.concurrent.CompletionStage;
 public record ConnectionContext(
     BrokerSettings settings,
     String version,
+    Supplier<String> siteId,
     boolean isStoreShared,
     TopicDirectory directory,
     ActorRef<TopicsProtocol.Command> topics,

@@ -557,7 +557,10 @@ final class ConnectionSession {
       outbound.reply(
           FrameEncoder.response(
               client.reply(
-                  context.settings(), context.version(), context.authenticator().needsSecret())));
+                  context.settings(),
+                  context.version(),
+                  context.authenticator().needsSecret(),
+                  context.siteId().get())));
     } else {
       outbound.ok();
     }

@@ -30,6 +30,7 @@ import java.util.List;
  * @param outputBufferMillis how long the server may buffer output; 0 = no buffering
  * @param messageIds whether an OK contains the message ID
  * @param timestamps whether the client asked if it may publish with timestamps
+ * @param wantsSiteId whether the client asked for the ID of this site
  * @param readyCountMax the largest RDY that the client may send
  */
 record NegotiatedSettings(
@@ -42,6 +43,7 @@ record NegotiatedSettings(
     Headers.Layout headers,
     boolean messageIds,
     boolean timestamps,
+    boolean wantsSiteId,
     int readyCountMax,
     HeaderFilter filter,
     Features features) {
@@ -87,6 +89,7 @@ record NegotiatedSettings(
         Headers.Layout.NONE,
         false,
         false,
+        false,
         broker.maxRdyCount(),
         HeaderFilter.NONE,
         Features.NONE);
@@ -126,7 +129,7 @@ record NegotiatedSettings(
   }
 
   /** The JSON response to IDENTIFY. */
-  String reply(BrokerSettings broker, String version, boolean authRequired) {
+  String reply(BrokerSettings broker, String version, boolean authRequired, String siteId) {
     ObjectNode reply =
         JsonNodeFactory.instance
             .objectNode()
@@ -157,6 +160,9 @@ record NegotiatedSettings(
     if (timestamps) {
       reply.put("timestamps", true);
     }
+    if (wantsSiteId) {
+      reply.put("site_id", siteId);
+    }
     return reply.toString();
   }
 
@@ -185,6 +191,7 @@ record NegotiatedSettings(
       @JsonProperty("partition_keys") boolean partitionKeys,
       @JsonProperty("message_ids") boolean messageIds,
       @JsonProperty("timestamps") boolean timestamps,
+      @JsonProperty("site_id") boolean siteId,
       @JsonProperty("max_rdy_count") long maxRdyCount,
       @JsonProperty("desired_tag") String desiredTag,
       @JsonProperty("ext_filter") ExtFilter extFilter) {
@@ -245,6 +252,7 @@ record NegotiatedSettings(
           headerLayout(),
           messageIds,
           timestamps,
+          siteId,
           readyCountMax(broker),
           filter(),
           features(broker, tlsOffered));

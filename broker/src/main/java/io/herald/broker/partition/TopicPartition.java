@@ -219,7 +219,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
             () -> shared.broker().dedupWindow().toMillis(),
             () -> shared.broker().dedupKeysMax(),
             NodeClock::mayExpire);
-    this.appends = new AppendQueue(id.index(), shared.store().batchBytesMax(), shared.store().grownBatchBytesMax(), keys);
+    this.appends =
+        new AppendQueue(
+            id.index(), shared.store().batchBytesMax(), shared.store().grownBatchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
         EventKeeper.replies(context, ManifestReplied::new);
     this.log = new PartitionLog(context, shared, id, ownership, state, keys, manifestReplies);

@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 
 /**
  * Queues appends for a partition on another node. A {@link SendWindow} limits the in-flight
- * appends, and the rest wait in order. Their publishers hold the memory for all of them. Each append gets exactly one reply, either from the
- * partition or when its deadline expires.
+ * appends, and the rest wait in order. Their publishers hold the memory for all of them. Each
+ * append gets exactly one reply, either from the partition or when its deadline expires.
  */
 final class AppendWindow {
   private final RemoteSettings settings;

@@ -82,6 +82,7 @@ class NegotiatedSettingsTest {
             Headers.Layout.NONE,
             false,
             false,
+            false,
             2500,
             HeaderFilter.NONE,
             Features.NONE);
@@ -105,7 +106,7 @@ class NegotiatedSettingsTest {
                     + "\"sample_rate\":99,\"msg_timeout\":900000,"
                     + "\"topology_zone\":\"z\",\"topology_region\":\"r\","
                     + "\"extend_support\":true,\"message_ids\":true,\"desired_tag\":\"blue\","
-                    + "\"timestamps\":true,\"max_rdy_count\":3000,"
+                    + "\"timestamps\":true,\"site_id\":true,\"max_rdy_count\":3000,"
                     + "\"ext_filter\":{\"type\":4,"
                     + "\"inverse\":true,\"filter_ext_key\":\"any\",\"filter_data_list\":["
                     + "{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]}}"))
@@ -118,6 +119,7 @@ class NegotiatedSettingsTest {
                 64,
                 25,
                 Headers.Layout.ALWAYS,
+                true,
                 true,
                 true,
                 3000,
@@ -261,7 +263,7 @@ class NegotiatedSettingsTest {
   void theReplyHasNsqdsKeys() throws IOException, ProtocolException {
     NegotiatedSettings client =
         identify("{\"sample_rate\":7,\"msg_timeout\":2000,\"output_buffer_timeout\":-1}");
-    JsonNode reply = new ObjectMapper().readTree(client.reply(BROKER, "1.3.0", false));
+    JsonNode reply = new ObjectMapper().readTree(client.reply(BROKER, "1.3.0", false, "site"));
     assertThat(reply)
         .isEqualTo(
             new ObjectMapper()

@@ -21,10 +21,13 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
+import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Await;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -87,6 +90,30 @@ class PublishingTest {
     return new String(
         Arrays.copyOfRange(frames, MessageFrame.HEADER_BYTES, MessageFrame.next(frames, 0)),
         US_ASCII);
+  }
+
+  @Test
+  void onALongLinkTheWindowGrowsToTheTopicsMinimumOfTheBudget() {
+    SessionFixture far = new SessionFixture(kit, Optional.empty(), "  V2", 24 << 20).open("orders");
+    HeapBudget budget = far.memory.of(new TopicName("orders")).budget();
+    List<Integer> windows = new ArrayList<>(); // in quarters of a MiB
+    Await.until(
+        "the window has grown",
+        () -> {
+          List<Append> sent = new ArrayList<>();
+          while (far.session.wantsInput()) {
+            far.send(pub("orders", "x".repeat(256 << 10)));
+            sent.add(far.append());
+            budget.add(256 << 10); // as the connection's stage would
+          }
+          Await.pass(Duration.ofMillis(20));
+          sent.forEach(far::store);
+          budget.add(-budget.ownBytes());
+          far.frames();
+          windows.add(sent.size());
+          return windows.stream().filter(size -> size >= 11).count() == 3;
+        });
+    assertThat(windows).startsWith(4).allMatch(size -> size <= 13);
   }
 
   @Test

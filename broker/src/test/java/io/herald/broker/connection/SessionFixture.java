@@ -46,7 +46,7 @@ final class SessionFixture {
   final ClientStats stats;
   final TestProbe<TopicsProtocol.Command> topics;
   final TestProbe<PartitionProtocol.Command> partition;
-  final ClientMemory memory = new ClientMemory(1 << 20);
+  final ClientMemory memory;
   long millis; // the clock of the publish limits
   final PublishTraffic traffic =
       new PublishTraffic(new HeapBudget("publishers", 1 << 20), () -> millis);
@@ -61,6 +61,13 @@ final class SessionFixture {
 
   /** A session whose client sends a different magic. */
   SessionFixture(ActorTestKit kit, Optional<AuthServers> authServers, String magic) {
+    this(kit, authServers, magic, 1 << 20);
+  }
+
+  /** A session on a node with this much memory for clients. */
+  SessionFixture(
+      ActorTestKit kit, Optional<AuthServers> authServers, String magic, long memoryBytes) {
+    memory = new ClientMemory(memoryBytes);
     topics = kit.createTestProbe();
     partition = kit.createTestProbe();
     self = kit.createTestProbe();
@@ -69,6 +76,7 @@ final class SessionFixture {
         new ConnectionContext(
             Settings.defaults().broker(),
             "1.3.0",
+            () -> "site",
             true,
             directory,
             topics.ref(),

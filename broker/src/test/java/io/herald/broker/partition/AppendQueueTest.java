@@ -14,14 +14,16 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class AppendQueueTest {
   private static final int FRAME = MessageFrame.HEADER_BYTES + 6;
 
-  private final AppendQueue queue =
-      new AppendQueue(1, 5 * FRAME, new DedupWindow(1000, 3, age -> true));
+  private AppendQueue queue = new AppendQueue(1, 5 * FRAME, new DedupWindow(1000, 3, age -> true));
   private final TestInbox<AppendReply> publisher = TestInbox.create();
   private long lastToken;
 
@@ -63,6 +65,25 @@ class AppendQueueTest {
 
   private static PublishMetadata once(String key) {
     return PublishMetadata.UNKNOWN.once(DedupKey.of(key));
+  }
+
+  @Test
+  void batchesGrowToTheirMaximumIfEachTakesARoundTrip() {
+    queue = new AppendQueue(1, 1000 * FRAME, 3500 * FRAME, new DedupWindow(1000, 3, age -> true));
+    List<Integer> counts = new ArrayList<>();
+    Await.until(
+        "batches have grown",
+        () -> {
+          for (int n = 0; n < 4; n++) {
+            append(1000, -1);
+          }
+          MessageBatch batch = next(0, 5000);
+          Await.pass(Duration.ofMillis(20));
+          queue.acknowledge(batch);
+          counts.add(batch.count());
+          return counts.stream().filter(count -> count >= 3000).count() == 3;
+        });
+    assertThat(counts).startsWith(1000).allMatch(count -> count <= 3000);
   }
 
   @Test

@@ -29,7 +29,11 @@ class AppendWindowTest {
   private final AppendWindow window =
       new AppendWindow(
           new RemoteSettings(
-              Duration.ofSeconds(10), Duration.ofMillis(500), 1000 * UNIT, 4, Duration.ofSeconds(5)),
+              Duration.ofSeconds(10),
+              Duration.ofMillis(500),
+              1000 * UNIT,
+              4,
+              Duration.ofSeconds(5)),
           TestInbox.<AppendReply>create().getRef(),
           append -> {
             tokens.add(append.token());

@@ -12,7 +12,9 @@ import java.time.Duration;
  * Not thread-safe.
  */
 public final class SendWindow {
-  /** Under load, a write waits for up to two others, so three round trips would not allow growth. */
+  /**
+   * Under load, a write waits for up to two others, so three round trips would not allow growth.
+   */
   private static final int ROUND_TRIPS = 4;
 
   /** A tenth of the deadline of an append. */

@@ -264,6 +264,7 @@ public final class SimulatedNode {
             broker.listen(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 HeraldVersion.NSQ_VERSION,
+                () -> "simulation",
                 Optional.empty(),
                 Authenticator.none(),
                 new YouzanCommands(broker)));

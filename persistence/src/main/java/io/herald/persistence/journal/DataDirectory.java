@@ -97,6 +97,8 @@ public final class DataDirectory implements AutoCloseable {
           "restored.tmp",
           RESTORING,
           "session",
+          DirectoryName.FILE,
+          "site-id.tmp",
           "snapshots",
           "trash");
 

@@ -5,6 +5,7 @@ import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.VisitedSites;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.nio.ByteBuffer;
@@ -264,9 +265,17 @@ public sealed interface ClientCommand {
     int bytesMax(Limits limits) {
       return switch (this) {
         case NOTHING -> 0;
-        case HEADERS -> Short.BYTES + limits.headerBytesMax();
+        case HEADERS -> Short.BYTES + limits.headerBytesMax() + VisitedSites.EXEMPT_BYTES_MAX;
         case TRACE_ID -> Long.BYTES;
       };
+    }
+
+    /** A pipe must be able to add its header to a message that is at the limit. */
+    private static boolean areTooBig(byte[] array, int from, int length, Limits limits) {
+      int excess = length - limits.headerBytesMax();
+      return excess > 0
+          && excess
+              > VisitedSites.exemptBytes(new String(array, from, length, StandardCharsets.UTF_8));
     }
 
     /**
@@ -285,7 +294,7 @@ public sealed interface ClientCommand {
         throw new ProtocolException(
             ErrorCode.E_BAD_BODY, command + " has no body after its " + what);
       }
-      if (this == HEADERS && bytes > bytesMax(limits)) {
+      if (this == HEADERS && areTooBig(array, at + Short.BYTES, bytes - Short.BYTES, limits)) {
         throw ProtocolException.tooBig(
             ErrorCode.E_INVALID_JSON_HEADER,
             "%s headers too big %d > %d"

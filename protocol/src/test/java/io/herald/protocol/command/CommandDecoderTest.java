@@ -470,6 +470,17 @@ class CommandDecoderTest {
   }
 
   @Test
+  void onlyTheVisitedSitesMayExceedTheHeaderLimit() {
+    String sites = ",\"herald-sites\":\"0123456789abcdef\"}";
+    String full = "{\"a\":\"123456789012\"" + sites;
+    String over = "{\"a\":\"1234567890123\"" + sites;
+    assertThat(decoded(CONNECTED, withBody(bytes("\0\66" + full + "x"), "PUB_EXT", "t")))
+        .containsExactly("PUB t {0=" + full + "} x");
+    assertThat(decoded(CONNECTED, withBody(bytes("\0\67" + over + "x"), "PUB_EXT", "t")))
+        .containsExactly("E_INVALID_JSON_HEADER PUB_EXT headers too big 55 > 20");
+  }
+
+  @Test
   void aTraceIdIsAHeaderOrPrecedesTheBody() {
     String seven = "\0\0\0\0\0\0\0\7";
     assertThat(

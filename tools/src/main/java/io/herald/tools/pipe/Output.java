@@ -13,8 +13,18 @@ public interface Output {
    * @param item the item
    * @param reason a human-readable explanation
    * @param isFinal whether the failure is permanent; otherwise, the item is retried
+   * @param isSkipped whether the destination must not get the item, which is therefore finished
    */
-  record Failure(Item item, String reason, boolean isFinal) {}
+  record Failure(Item item, String reason, boolean isFinal, boolean isSkipped) {
+    public Failure(Item item, String reason, boolean isFinal) {
+      this(item, reason, isFinal, false);
+    }
+
+    /** An item that has already passed through the destination. */
+    public static Failure skipped(Item item) {
+      return new Failure(item, "it has passed through the destination", true, true);
+    }
+  }
 
   /**
    * The output is permanently unavailable, for example because the reader closed standard output.

@@ -76,6 +76,7 @@ public final class Pipe implements AutoCloseable {
   private final LongAdder received = new LongAdder();
   private final LongAdder stored = new LongAdder();
   private final LongAdder dropped = new LongAdder();
+  private final LongAdder skipped = new LongAdder();
   private final LongAdder refused = new LongAdder();
   private final LongAdder rejected = new LongAdder();
   private final LongAdder givenBack = new LongAdder();
@@ -98,6 +99,7 @@ public final class Pipe implements AutoCloseable {
    * @param received items received from the input
    * @param stored items stored by the output
    * @param dropped items dropped by steps
+   * @param skipped items that were not returned to a site that they had passed through
    * @param refused failed attempts, which are retried
    * @param rejected items rejected permanently
    * @param lost see {@link Output#lostCount}
@@ -109,19 +111,21 @@ public final class Pipe implements AutoCloseable {
       long received,
       long stored,
       long dropped,
+      long skipped,
       long refused,
       long rejected,
       long lost,
       long newestNanos,
       long lagNanos) {
 
-    public static final Stats NONE = new Stats(0, 0, 0, 0, 0, 0, 0, 0);
+    public static final Stats NONE = new Stats(0, 0, 0, 0, 0, 0, 0, 0, 0);
 
     public Stats plus(Stats other) {
       return new Stats(
           received + other.received,
           stored + other.stored,
           dropped + other.dropped,
+          skipped + other.skipped,
           refused + other.refused,
           rejected + other.rejected,
           lost + other.lost,
@@ -458,9 +462,24 @@ public final class Pipe implements AutoCloseable {
           retries,
           reason instanceof Output.RetryLaterException later ? later.delay() : Duration.ZERO);
     }
+    List<Item> held = settleUnstored(refusals);
+    confirm(items, refusals);
+    if (!held.isEmpty()) {
+      return again(held, retries, Duration.ZERO);
+    }
+    boolean isTaking =
+        refusals.size() < items.size() || refusals.stream().anyMatch(Output.Failure::isFinal);
+    return isTaking ? CompletableFuture.completedStage(Done.getInstance()) : rest();
+  }
+
+  /** Returns the items that the pipe itself must retry. */
+  private List<Item> settleUnstored(List<Output.Failure> refusals) {
     List<Item> held = new ArrayList<>();
     for (Output.Failure refusal : refusals) {
-      if (refusal.isFinal()) {
+      if (refusal.isSkipped()) {
+        skipped.increment();
+        refusal.item().receipt().stored();
+      } else if (refusal.isFinal()) {
         giveUp(refusal.item(), refusal.reason());
       } else {
         refused.increment();
@@ -469,16 +488,11 @@ public final class Pipe implements AutoCloseable {
         }
       }
     }
-    if (!refusals.isEmpty()) {
-      warn("rejected messages: " + refusals.get(0).reason());
-    }
-    confirm(items, refusals);
-    if (!held.isEmpty()) {
-      return again(held, retries, Duration.ZERO);
-    }
-    boolean isTaking =
-        refusals.size() < items.size() || refusals.stream().anyMatch(Output.Failure::isFinal);
-    return isTaking ? CompletableFuture.completedStage(Done.getInstance()) : rest();
+    refusals.stream()
+        .filter(refusal -> !refusal.isSkipped())
+        .findFirst()
+        .ifPresent(first -> warn("rejected messages: " + first.reason()));
+    return held;
   }
 
   /**
@@ -575,6 +589,7 @@ public final class Pipe implements AutoCloseable {
         received.sum(),
         stored.sum(),
         dropped.sum(),
+        skipped.sum(),
         refused.sum(),
         rejected.sum(),
         output.lostCount(),
@@ -583,7 +598,7 @@ public final class Pipe implements AutoCloseable {
   }
 
   private long lagNanos() {
-    long settled = stored.sum() + dropped.sum() + rejected.sum() + givenBack.sum();
+    long settled = stored.sum() + dropped.sum() + skipped.sum() + rejected.sum() + givenBack.sum();
     return received.sum() <= settled
         ? 0
         : Math.max(

@@ -14,7 +14,12 @@ public interface Receipt {
     return false;
   }
 
-  /** The output has stored the item, or a step has dropped it. */
+  /** The ID of the Herald site that delivered the item; empty for any other source. */
+  default String siteId() {
+    return "";
+  }
+
+  /** The output has stored or skipped the item, or a step has dropped it. */
   default void stored() {}
 
   /**

@@ -11,6 +11,7 @@ import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
+import io.herald.protocol.message.VisitedSites;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.PartOptions;
@@ -20,16 +21,23 @@ import io.herald.tools.source.CompressionOption;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Publishes to another cluster, or to other topics of the same one. */
+/**
+ * Publishes to another site, or to other topics of the same one. A message that leaves a site gets
+ * that site's ID in a header, and is never published to a site that the header lists.
+ */
 @Command(name = "topic", description = "Publish messages to other brokers or topics.")
 public final class TopicOutput implements Output, ServerOptions.User, PartOptions.Extended {
   /**
@@ -94,6 +102,9 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
   private final String userAgent;
   private volatile Producer producer; // null until opened
 
+  /** Completes once the latest write has begun. Guarded by this. */
+  private CompletionStage<?> lastBegun = CompletableFuture.completedStage(null);
+
   public TopicOutput() {
     this("pipe", BrokerOptions.of(new ServerOptions()), null, new ArrayList<>());
   }
@@ -150,16 +161,49 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
   }
 
   @Override
-  public CompletionStage<List<Failure>> write(List<Item> items) {
+  public synchronized CompletionStage<List<Failure>> write(List<Item> items) {
+    // Writes that wait for the first connection must keep their order.
+    CompletionStage<CompletionStage<List<Failure>>> begun =
+        lastBegun.thenCompose(any -> producer.siteIds()).thenApply(sites -> write(items, sites));
+    lastBegun = begun.exceptionally(failure -> null).thenAccept(any -> {});
+    return begun.thenCompose(written -> written);
+  }
+
+  private CompletionStage<List<Failure>> write(List<Item> items, Set<String> destination) {
+    List<Item> outgoing = new ArrayList<>(items.size());
+    List<Failure> skipped = new ArrayList<>();
+    for (Item item : items) {
+      if (wouldReturn(item, destination)) {
+        skipped.add(Failure.skipped(item));
+      } else {
+        outgoing.add(item);
+      }
+    }
+    return publish(outgoing, destination)
+        .thenApply(refused -> Stream.concat(refused.stream(), skipped.stream()).toList());
+  }
+
+  private static boolean wouldReturn(Item item, Set<String> destination) {
+    return !destination.contains(item.receipt().siteId())
+        && !Collections.disjoint(destination, VisitedSites.in(item.headers()));
+  }
+
+  private static Map<String, String> headers(Item item, Set<String> destination) {
+    String source = item.receipt().siteId();
+    boolean leaves = !source.isEmpty() && !destination.isEmpty() && !destination.contains(source);
+    return leaves ? VisitedSites.with(item.headers(), source) : item.headers();
+  }
+
+  private CompletionStage<List<Failure>> publish(List<Item> items, Set<String> destination) {
     List<CompletableFuture<?>> answers =
-        items.stream().<CompletableFuture<?>>map(this::send).toList();
+        items.stream().<CompletableFuture<?>>map(item -> send(item, destination)).toList();
     producer.sendQueued();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> List.<Failure>of())
         .exceptionallyCompose(failure -> refusals(items, answers));
   }
 
-  private CompletableFuture<?> send(Item item) {
+  private CompletableFuture<?> send(Item item, Set<String> destination) {
     try {
       boolean keepsTime =
           isPipe() && !pipeOptions.hasNewTimestamps && item.receipt().isFromBroker();
@@ -170,7 +214,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
               Duration.ZERO,
               item.key(),
               once ? item.topic() + ":" + item.id() : "",
-              item.headers(),
+              headers(item, destination),
               keepsTime ? Math.max(0, item.timestampNanos()) : 0));
     } catch (IllegalArgumentException e) { // such as an empty message
       return CompletableFuture.failedFuture(e);

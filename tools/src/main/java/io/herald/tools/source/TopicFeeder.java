@@ -94,7 +94,7 @@ final class TopicFeeder implements BatchHandler {
         key,
         headers,
         message.body(),
-        new Held(delivery, size),
+        new Held(delivery, size, message.siteId()),
         false);
   }
 
@@ -119,8 +119,10 @@ final class TopicFeeder implements BatchHandler {
   private final class Held implements Receipt {
     private final Delivery delivery;
     private final int size;
+    private final String siteId;
 
-    Held(Delivery delivery, int size) {
+    Held(Delivery delivery, int size, String siteId) {
+      this.siteId = siteId;
       this.delivery = delivery;
       this.size = size;
     }
@@ -128,6 +130,11 @@ final class TopicFeeder implements BatchHandler {
     @Override
     public boolean isFromBroker() {
       return true;
+    }
+
+    @Override
+    public String siteId() {
+      return siteId;
     }
 
     @Override

@@ -106,8 +106,12 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
             case SNAPSHOT -> machine.snapshot();
             case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
             case PAGE ->
-                encode(machine.page(asked.positions(), numbers.get(0), numbers.get(1) == 1, asked.pageBytes()));
-            case FILE -> machine.file(numbers.get(0), asked.positions().get(0), numbers.get(1), asked.pageBytes());
+                encode(
+                    machine.page(
+                        asked.positions(), numbers.get(0), numbers.get(1) == 1, asked.pageBytes()));
+            case FILE ->
+                machine.file(
+                    numbers.get(0), asked.positions().get(0), numbers.get(1), asked.pageBytes());
             case CHARGE -> machine.charge(numbers.get(0));
             case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> machine.lengths();
@@ -184,7 +188,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /** Calls {@link ReplicaStateMachine#page} remotely. */
-  Page page(List<Position> positions, long index, boolean takesFiles, long bytes) throws IOException {
+  Page page(List<Position> positions, long index, boolean takesFiles, long bytes)
+      throws IOException {
     List<ByteBuffer> parts =
         Proposal.split(
             ask(

@@ -43,7 +43,12 @@ final class RemoteSource implements CatchUp.Source {
    * @param index the Raft log index that the other replica must have applied
    * @param throttle this node's; if it is empty, the other node's does not apply either
    */
-  RemoteSource(RemoteReplica remote, long index, Check isOpen, Optional<ByteThrottle> throttle, int pageBytesMax) {
+  RemoteSource(
+      RemoteReplica remote,
+      long index,
+      Check isOpen,
+      Optional<ByteThrottle> throttle,
+      int pageBytesMax) {
     this.pageBytesMax = pageBytesMax;
     this.remote = remote;
     this.index = index;

@@ -541,7 +541,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    * @throws BehindException if that index has not been applied, for example because this node
    *     restarted and lost the end of its logs
    */
-  public Page page(List<Position> positions, long index, boolean takesFiles, long bytes) throws IOException {
+  public Page page(List<Position> positions, long index, boolean takesFiles, long bytes)
+      throws IOException {
     var unused = appliedTo(index);
     pageServedNanos = System.nanoTime();
     Page page = StoreCopy.read(store, positions, takesFiles, pageBytes(bytes));
@@ -699,7 +700,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   private CatchUp catchUp(RemoteReplica remote, long index, Optional<ByteThrottle> throttle) {
-    return new CatchUp(store, new RemoteSource(remote, index, this::checkIsOpen, throttle, budget.pageBytesMax()));
+    return new CatchUp(
+        store, new RemoteSource(remote, index, this::checkIsOpen, throttle, budget.pageBytesMax()));
   }
 
   private void checkIsOpen() throws IOException {

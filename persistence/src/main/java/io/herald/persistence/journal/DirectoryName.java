@@ -1,0 +1,45 @@
+package io.herald.persistence.journal;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.herald.cluster.runtime.RandomName;
+import io.herald.protocol.file.FileStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The file {@code DIR/site-id}, whose random text identifies an independent node to pipes. */
+public final class DirectoryName {
+  static final String FILE = "site-id";
+
+  private static final Logger LOG = LoggerFactory.getLogger(DirectoryName.class);
+
+  private DirectoryName() {}
+
+  /**
+   * Reads or creates the name of a locked data directory. It changes with each restore, so that
+   * other sites can return the messages that the backup lacks. If the file cannot be used, the name
+   * lasts only until the next start, because a node with a full disk must still start.
+   */
+  public static String of(Path dataDirectory) {
+    Path file = dataDirectory.resolve(FILE);
+    String name = RandomName.of("");
+    try {
+      if (FileStatus.exists(file)) {
+        name = Files.readString(file, ISO_8859_1);
+      } else {
+        PrivateDirectory.replace(file, name.getBytes(ISO_8859_1));
+        PrivateDirectory.sync(dataDirectory);
+      }
+    } catch (IOException failure) {
+      LOG.warn(
+          "Cannot use {} ({}). This node has a temporary site ID, so after its next start, pipes"
+              + " may copy messages back to it once",
+          file,
+          FileErrors.describe(failure));
+    }
+    return name + "/" + RestoreMark.millis(dataDirectory);
+  }
+}
