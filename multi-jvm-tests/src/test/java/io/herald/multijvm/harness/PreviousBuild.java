@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "46dad651892aa2ddf46b4d04e82c9c27d40ff5fc";
+  private static final String COMMIT = "018ceb59e77eff66d3896ca7c1c8c775b73b9220";
 
   private static final List<String> MODULES =
       List.of(
