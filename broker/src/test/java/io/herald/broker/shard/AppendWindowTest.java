@@ -163,7 +163,7 @@ class AppendWindowTest {
                   Duration.ofSeconds(10),
                   Duration.ofMillis(500),
                   8 << 20,
-                  16_384,
+                  4096,
                   Duration.ofSeconds(5)));
     } finally {
       kit.shutdownTestKit();

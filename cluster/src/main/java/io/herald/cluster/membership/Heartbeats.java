@@ -6,7 +6,9 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
 
 /**
  * The heartbeats between this node and one peer, and the versions of their greetings. Any heartbeat
@@ -21,8 +23,12 @@ final class Heartbeats {
   /** If a link loses large packets, TCP holds back all heartbeats after a padded one. */
   private static final Duration PADDING_INTERVAL = Duration.ofSeconds(10);
 
-  /** As long as an Ethernet packet. */
-  private static final String PADDING = " ".repeat(1500);
+  /** As long as an Ethernet packet. Random letters, because large messages are compressed. */
+  private static final String PADDING =
+      new Random(0)
+          .ints(1500, 'a', 'z')
+          .mapToObj(Character::toString)
+          .collect(Collectors.joining());
 
   private final long intervalNanos;
 

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -63,7 +64,14 @@ class HeartbeatsTest {
 
   @Test
   void onlyLargePacketsCanRestoreContact() {
-    assertThat(tick(FIRST, false).orElseThrow().padding()).isPresent();
+    String padding = tick(FIRST, false).orElseThrow().padding().orElseThrow();
+    assertThat(
+            IntStream.range(4, padding.length())
+                .mapToObj(end -> padding.substring(end - 4, end))
+                .distinct()
+                .count())
+        .as("LZ4 would shorten repetitions of four bytes")
+        .isGreaterThan(1400);
   }
 
   @Test

@@ -17,13 +17,13 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Measures this node's disk and links, and applies the {@link LeaderRanking} to each of its groups.
- * Followers rank themselves too, so that the balancer does not move groups to a slow node. Not
- * thread-safe.
+ * It also keeps the balancer from moving a group to a slower member. Not thread-safe.
  */
 final class LeaderMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(LeaderMonitor.class);
@@ -119,17 +119,16 @@ final class LeaderMonitor {
         standings.values().stream().anyMatch(other -> other.isClearlyFasterThan(own));
     long ownMillis = own.commitMillis().orElse(0);
     boolean isDiskSlowest = fsyncMillis >= ownMillis;
-    if (!better.isEmpty()) {
-      Standing best = standings.get(better.get(0));
-      if (best.contacts() > own.contacts()) {
-        transfers.yieldTo(replica, better, "that node has contact with more nodes than this one");
-      } else {
-        onSlow(
-            isDiskSlowest,
-            "by the last probes, a commit would take %d ms here and %d ms on %s"
-                .formatted(ownMillis, best.commitMillis().orElseThrow(), better.get(0)));
-        transfers.yieldTo(replica, better, "that node commits much faster than this one");
-      }
+    transfers.leadership().reportSlowerMembers(replica.number(), slowerThan(own, standings));
+    Standing best = better.isEmpty() ? own : standings.get(better.get(0));
+    if (best.contacts() > own.contacts()) {
+      transfers.yieldTo(replica, better, "that node has contact with more nodes than this one");
+    } else if (!better.isEmpty() && (isDiskSlowest || replica.leads())) {
+      onSlow(
+          isDiskSlowest,
+          "by the last probes, a commit would take %d ms here and %d ms on %s"
+              .formatted(ownMillis, best.commitMillis().orElseThrow(), better.get(0)));
+      transfers.yieldTo(replica, better, "that node commits much faster than this one");
     }
     OptionalLong before = group.uncommittedAfter;
     group.uncommittedAfter = replica.group().uncommittedAfter();
@@ -138,6 +137,12 @@ final class LeaderMonitor {
       return isDiskSlowest ? Request.ROUND_TRIPS : Request.LOADED_ROUND_TRIPS;
     }
     return isCommitStuck ? Request.ROUND_TRIPS : Request.NOTHING;
+  }
+
+  private static Set<Endpoint> slowerThan(Standing own, Map<Endpoint, Standing> others) {
+    return others.keySet().stream()
+        .filter(node -> own.isClearlyFasterThan(others.get(node)))
+        .collect(Collectors.toSet());
   }
 
   private void onSlow(boolean isDisk, String evidence) {

@@ -94,6 +94,7 @@ final class RaftLeadership implements Leadership {
     volatile Optional<KnownLeader> local = Optional.empty();
     volatile Optional<Leader> leader = Optional.empty();
     volatile Optional<String> problem = Optional.empty();
+    volatile Set<Endpoint> slowerMembers = Set.of();
     long highestEpoch;
     long ledNanos = System.nanoTime(); // when it last had a leader
     long certainNanos = ledNanos; // when that leader was last beyond doubt
@@ -334,6 +335,13 @@ final class RaftLeadership implements Leadership {
     isSlow = isSlower;
   }
 
+  /** Records the members of a group that would commit much more slowly than this node. */
+  void reportSlowerMembers(int group, Set<Endpoint> members) {
+    if (group < shards.size()) {
+      shards.get(group).slowerMembers = members;
+    }
+  }
+
   @Override
   public boolean acceptsShards() {
     return !isLeaving
@@ -357,6 +365,7 @@ final class RaftLeadership implements Leadership {
             .map(NodeStatus::self)
             .filter(member -> map.wants(shard, member))
             .map(RaftMember::node)
+            .filter(node -> !shards.get(shard).slowerMembers.contains(node))
             .filter(contacts::isAsWellConnected);
     return Stream.concat(Stream.of(self), others).toList();
   }

@@ -28,7 +28,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -36,10 +39,12 @@ import picocli.CommandLine.Parameters;
 
 /**
  * Publishes to another site, or to other topics of the same one. A message that leaves a site gets
- * that site's ID in a header, and is never published to a site that the header lists.
+ * that site's ID in a header, and a pipe never publishes it to a site that the header lists.
  */
 @Command(name = "topic", description = "Publish messages to other brokers or topics.")
 public final class TopicOutput implements Output, ServerOptions.User, PartOptions.Extended {
+  private static final Logger LOG = LoggerFactory.getLogger(TopicOutput.class);
+
   /**
    * Batches are pipelined while earlier ones await their OK, unless they share a key. They are few
    * and large, because those that share a key take a round trip each.
@@ -100,6 +105,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
 
   private final PipeOptions pipeOptions = new PipeOptions();
   private final String userAgent;
+  private final AtomicBoolean hasSkipped = new AtomicBoolean();
   private volatile Producer producer; // null until opened
 
   /** Completes once the latest write has begun. Guarded by this. */
@@ -130,7 +136,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     return pipeOptions;
   }
 
-  /** Like the original, nsq_to_nsq neither compresses nor keeps timestamps. */
+  /** Like the original, nsq_to_nsq does not compress, keep timestamps or skip messages. */
   private boolean isPipe() {
     return to.server().isPresent();
   }
@@ -173,11 +179,16 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     List<Item> outgoing = new ArrayList<>(items.size());
     List<Failure> skipped = new ArrayList<>();
     for (Item item : items) {
-      if (wouldReturn(item, destination)) {
+      if (isPipe() && wouldReturn(item, destination)) {
         skipped.add(Failure.skipped(item));
       } else {
         outgoing.add(item);
       }
+    }
+    if (!skipped.isEmpty() && hasSkipped.compareAndSet(false, true)) {
+      LOG.warn(
+          "Skipping messages that have already passed through the destination. If you are moving"
+              + " a backlog back there, stop this pipe and use nsq_to_nsq");
     }
     return publish(outgoing, destination)
         .thenApply(refused -> Stream.concat(refused.stream(), skipped.stream()).toList());

@@ -20,7 +20,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
@@ -42,8 +44,11 @@ public final class LinkProbes {
   /** The rounds between two probes while nothing is urgent. */
   static final int ROUTINE_ROUNDS = 10;
 
-  /** At most four small probes are sent per second, so TCP has retransmitted several times. */
+  /** A probe is lost once this many small ones have overtaken it, but not before the time below. */
   static final int OVERTAKEN_MAX = 12;
+
+  /** TCP has retransmitted the probe several times by then. */
+  private static final long LOST_AFTER_MILLIS = 3000;
 
   private static final int ETHERNET_MTU = 1500;
   private static final int JUMBO_MTU = 9216;
@@ -182,33 +187,50 @@ public final class LinkProbes {
 
   private Measurement measure(Endpoint node, Probe probe) throws IOException {
     BytesValue request = encode(probe);
-    var overtaken = new AtomicInteger();
     long begun = System.nanoTime();
+    var overtaken = new AtomicInteger();
+    var isLost = new AtomicBoolean();
+    BooleanSupplier isWorthWaiting =
+        () -> {
+          if (!answersSmallProbe(node)) {
+            return false;
+          }
+          isLost.set(
+              overtaken.incrementAndGet() >= OVERTAKEN_MAX
+                  && millisSince(begun) >= LOST_AFTER_MILLIS);
+          return !isLost.get();
+        };
     try {
-      byte[] echo =
-          connections.call(
-              node,
-              Kind.PROBE,
-              request,
-              LONG_TIMEOUT,
-              () -> answersSmallProbe(node) && overtaken.incrementAndGet() < OVERTAKEN_MAX);
-      long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
+      byte[] echo = connections.call(node, Kind.PROBE, request, LONG_TIMEOUT, isWorthWaiting);
+      var roundTrip = List.of(millisSince(begun));
       if (connections.cutLinks().remove(node)) {
         LOG.info("The link to {} carries large packets again", node);
       }
-      return new Measurement(List.of(millis), decode(echo, Echo.class).latencies());
+      return new Measurement(roundTrip, decode(echo, Echo.class).latencies());
     } catch (IOException failure) {
-      boolean isOnePacket = probe.padding().length() == packetBytes;
-      if (isOnePacket && overtaken.get() >= OVERTAKEN_MAX && connections.cutLinks().add(node)) {
-        LOG.warn(
-            "The link to {} carries small packets, but loses those of {} bytes. Herald treats it as"
-                + " cut until they arrive again. Check the MTU of both machines and of the network"
-                + " between them",
-            node,
-            packetBytes);
+      Measurement former = measurements.get(node);
+      if (isLost.get() && probe.padding().length() == packetBytes) {
+        cut(node);
+      } else if (isLost.get() && former != null) { // many packets may just be slow
+        return new Measurement(List.of(millisSince(begun)), former.latencies());
       }
       throw failure;
     }
+  }
+
+  private void cut(Endpoint node) {
+    if (connections.cutLinks().add(node)) {
+      LOG.warn(
+          "The link to {} carries small packets, but loses those of {} bytes. Herald treats it as"
+              + " cut until they arrive again. Check the MTU of both machines and of the network"
+              + " between them",
+          node,
+          packetBytes);
+    }
+  }
+
+  private static long millisSince(long nanos) {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
   }
 
   private boolean answersSmallProbe(Endpoint node) {
