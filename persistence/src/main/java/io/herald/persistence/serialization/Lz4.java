@@ -38,6 +38,7 @@ public final class Lz4 {
   }
 
   /** The compressed form of the remaining bytes; empty if they should be sent as they are. */
+  @SuppressWarnings("ByteBufferBackingArray") // Library.compress allocates it
   public static Optional<byte[]> compress(ByteBuffer payload) {
     int bytes = payload.remaining();
     if (!isCandidate(bytes)) {
