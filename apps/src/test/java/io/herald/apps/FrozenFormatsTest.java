@@ -68,6 +68,8 @@ class FrozenFormatsTest {
       persistence.replicated.raft.ReplicaComparison$Lengths
       persistence.replicated.raft.ReplicaComparison$Piece
       persistence.replicated.raft.ReplicaStateMachine$Snapshot
+      persistence.replicated.raft.transport.LinkProbes$Echo
+      persistence.replicated.raft.transport.LinkProbes$Probe
       persistence.replicated.raft.transport.StatusExchange$Poll
       persistence.replicated.raft.transport.StatusExchange$Report
       tools.source.FilePosition
