@@ -88,7 +88,8 @@ final class Backlog {
   }
 
   /**
-   * Fails unless all topics are running or idle. Others, as without a quorum, are not in the stats.
+   * Completes once every topic is running or idle, and fails otherwise. The stats omit a topic that
+   * cannot start, for example without a quorum, so its messages would be overlooked.
    */
   private CompletionStage<?> awaitTopics() {
     return broker

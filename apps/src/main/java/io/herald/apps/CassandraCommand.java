@@ -172,7 +172,7 @@ final class CassandraCommand implements Callable<Integer> {
           last = line.contains("ERROR") || line.contains("Exception") ? line.strip() : last;
         }
       } catch (IOException unreadable) {
-        // the other one may be readable
+        // The other log file may still be readable.
       }
     }
     return last;

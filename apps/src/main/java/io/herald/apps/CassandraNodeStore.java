@@ -36,7 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** The Cassandra store, which also holds the node's leases. */
+/** The Cassandra store, which also stores the node's shard leases. */
 final class CassandraNodeStore implements NodeStore {
   private final CassandraConnection connection;
   private final CassandraContact contact;
@@ -95,7 +95,7 @@ final class CassandraNodeStore implements NodeStore {
     }
   }
 
-  /** The settings in the form that {@code persistence} expects. */
+  /** Converts the settings to the form that the {@code persistence} module expects. */
   static CassandraContact contact(CassandraSettings settings) {
     return new CassandraContact(
         settings.cassandra().stream().map(Endpoint::toString).toList(),

@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
 final class ClusterAdmin {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterAdmin.class);
 
-  /** How often outages are checked for, and the topics of an unavailable group are collected. */
+  /** How often to check for outages and to refresh the topic list of each unavailable group. */
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
   private final ClusterView view;
@@ -67,7 +67,7 @@ final class ClusterAdmin {
     this.topicsInShard = topicsInShard;
   }
 
-  /** Starts to keep the member list in line with a replicated store, and to log its outages. */
+  /** With the replicated store, keeps the member list in sync with the store and logs outages. */
   void start(ActorSystem<?> system) {
     if (replicas.isPresent()) {
       view.follow(
@@ -91,7 +91,10 @@ final class ClusterAdmin {
     return replicas.map(Replicas::layout).orElse(ClusterLayout.NONE);
   }
 
-  /** The store logs the reason, but does not know the topics. */
+  /**
+   * Logs the topics of each unavailable Raft group, once per outage. The store logs the cause of
+   * the outage, but does not know which topics it affects.
+   */
   private void logOutages() {
     unavailableTopics.clear();
     for (GroupResponse group : describe().groups()) {
@@ -120,7 +123,10 @@ final class ClusterAdmin {
                 .toList());
   }
 
-  /** Warns if a token may be valid on some nodes only, or despite its revocation. */
+  /**
+   * Warns if the nodes' auth files differ or cannot be loaded. A token may then be valid on only
+   * some nodes, or remain valid after it has been revoked.
+   */
   private static List<String> callerWarnings(List<ClusterView.Member> members) {
     List<String> warnings = new ArrayList<>();
     Map<Long, List<String>> namesByChecksum = new LinkedHashMap<>();
@@ -234,7 +240,7 @@ final class ClusterAdmin {
           new IllegalStateException("only --store=replicated has Raft groups to recover"));
     }
     Set<Endpoint> addresses = lost.stream().map(this::addressOf).collect(Collectors.toSet());
-    // The recovery removes lost topics from the registry.
+    // List the topics now, because the recovery removes lost topics from the registry.
     Map<Integer, List<String>> known = new HashMap<>();
     describe().unavailableGroups().forEach(group -> known.put(group, topicsInShard.apply(group)));
     return replicas
@@ -245,7 +251,10 @@ final class ClusterAdmin {
                 report.withTopics(group -> known.computeIfAbsent(group, topicsInShard::apply)));
   }
 
-  /** Leaves an unlisted {@code host:port} to the store, which remembers removed nodes. */
+  /**
+   * Resolves a node's name or address. A {@code host:port} that is not in the member list is
+   * accepted too, because the store remembers removed nodes.
+   */
   private Endpoint addressOf(String node) {
     List<String> addresses = matching(node).stream().map(MemberResponse::address).toList();
     if (addresses.size() > 1) {

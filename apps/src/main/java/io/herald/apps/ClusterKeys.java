@@ -133,14 +133,14 @@ final class ClusterKeys {
     rejections = ofNode;
   }
 
-  /** Counts an incoming connection that was refused. */
+  /** Counts an incoming connection that was rejected. */
   void countRefusal() {
     if (rejections != null) {
       rejections.count(Port.CLUSTER, Reason.TLS_HANDSHAKE);
     }
   }
 
-  /** Counts a refused connection, and logs the reason. The log is rate-limited. */
+  /** Counts a rejected connection and logs the reason. The log is rate-limited. */
   void refused(Throwable failure) {
     countRefusal();
     String ending = incoming.suffix(System.nanoTime());
@@ -211,7 +211,10 @@ final class ClusterKeys {
   }
 
   private final class CurrentKeyManager extends X509ExtendedKeyManager {
-    /** Indexed by alias, because a handshake requests the key and the certificate separately. */
+    /**
+     * Every identity used so far; its index is its alias. A handshake requests the key and the
+     * certificate separately, and they must match even if the files are reloaded in between.
+     */
     private final CopyOnWriteArrayList<Identity> all = new CopyOnWriteArrayList<>();
 
     private String alias(String... keyTypes) {

@@ -89,10 +89,13 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-  /** How many checks in a row must find a connection's node unreachable before it is aborted. */
+  /** A connection is aborted once this many consecutive checks find its node unreachable. */
   private static final int FAILED_CHECKS_MAX = 4;
 
-  /** Refused connections also count as attempts, so this bounds the recovery after an outage. */
+  /**
+   * The most checks that an outgoing handshake may take. Its timeout grows with every attempt, even
+   * a refused TCP connection, so this cap bounds the time to reconnect after an outage.
+   */
   private static final int HANDSHAKE_CHECKS_MAX = 10;
 
   /** The memory that Akka allocates for a connection as soon as it is open. */
@@ -112,12 +115,12 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   private final long unfinishedMax =
       Runtime.getRuntime().maxMemory() / HEAP_SHARE / CONNECTION_BYTES;
 
-  // Guarded by this.
+  // The next three fields are guarded by this object's lock.
   private final Map<ActorRef, Outgoing> outgoing = new WeakHashMap<>();
-  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // since the last handshake
+  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // reset by a handshake
   private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
-  private volatile akka.actor.ActorSystem gossip; // the latest; null if there has been none
+  private volatile akka.actor.ActorSystem gossip; // the latest gossip system, or null
 
   private ClusterTls(ClusterKeys keys, Duration handshakeLimit, boolean isGossip) {
     this.keys = keys;
@@ -137,7 +140,10 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     return ActorSystemSetup.create(SSLEngineProviderSetup.create(system -> this), this);
   }
 
-  /** Starts gossip systems behind a node's cluster port; each replaces the previous one. */
+  /**
+   * Returns a factory for the gossip actor system, which is reached through the node's cluster
+   * port. Each new system replaces the previous one.
+   */
   static Function<Config, akka.actor.ActorSystem> gossipSystems(ActorSystem<?> node) {
     return config -> of(node.classicSystem()).orElseThrow().startGossip(config);
   }
@@ -187,7 +193,10 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   private static final class Outgoing {
     private final Endpoint node;
 
-    /** Grows with each attempt, because a handshake may be slow without being stuck. */
+    /**
+     * The handshake timeout, as a number of checks. It grows with each attempt, because a handshake
+     * may be slow without being stuck.
+     */
     private final long handshakeChecks;
 
     private boolean isEstablished;
@@ -312,7 +321,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     return new ReportingSslEngine(
         engine,
         failure -> {
-          if (!engine.getSession().getProtocol().equals("NONE")) { // SSLEngine.getSession
+          if (!engine.getSession().getProtocol().equals("NONE")) { // "NONE" if the handshake failed
             established(state);
           }
         });
@@ -404,7 +413,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
    */
   private final class RelayingSslEngine extends ReportingSslEngine {
     private final ActorRef connection = connection().self();
-    private GossipRelay relay; // null before the first data
+    private GossipRelay relay; // null until gossip data arrives
 
     RelayingSslEngine(SSLEngine engine, Consumer<Optional<SSLException>> ended) {
       super(engine, ended);
@@ -456,7 +465,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     final SSLEngine engine;
     private final Consumer<Optional<SSLException>> ended;
     private final AtomicBoolean isOver = new AtomicBoolean();
-    private int records; // received during the handshake
+    private int records; // TLS records received during the handshake
 
     /**
      * Wraps an engine. {@code ended} is called once, with the exception if the handshake failed.

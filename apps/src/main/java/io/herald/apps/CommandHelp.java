@@ -18,7 +18,7 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 final class CommandHelp {
   private static final int GROUP_EXAMPLES_MAX = 4;
 
-  /** A heading and its commands. Commands that are not listed here come last. */
+  /** Each entry is a help heading followed by its commands. Unlisted commands come last. */
   private static final List<String> SECTIONS =
       List.of(
           "Run: start status cluster config",

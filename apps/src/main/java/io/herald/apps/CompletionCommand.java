@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
 final class CompletionCommand implements Runnable {
   private static final String HERALD = "herald";
 
-  /** Compares the typed words, ignoring options, with a command's name. */
+  /** Fish functions that compare the typed words, ignoring options, with a command's name. */
   private static final String FISH_FUNCTIONS =
       """
       function __herald_next
@@ -77,7 +77,7 @@ final class CompletionCommand implements Runnable {
       addFish(lines, "", all.getCommandSpec());
       out.print(FISH_FUNCTIONS);
       lines.forEach(out::println);
-    } else { // also works in zsh
+    } else { // the bash script also works in zsh
       out.println(AutoComplete.bash(HERALD, all));
     }
   }

@@ -75,7 +75,8 @@ final class EmbeddedNodeStore implements NodeStore {
       Optional<Replicas> replicas) {
     Path directory = store.dataDirectory().path();
     long restoredMillis = RestoreMark.millis(directory);
-    // A cluster's ID exists without an archive, so its copies must be noticed before it gets one.
+    // A replicated cluster has an ID even without an archive, so a copied data
+    // directory must be detected even before an archive is configured.
     Optional<SegmentArchive> archive =
         replicas.isPresent()
             ? ObjectArchive.open(

@@ -17,9 +17,9 @@ import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
 
 /**
- * Passes one connection of the cluster port on to the gossip system, so that firewalls and NAT need
- * no port for it. Artery sends data in only one direction on each connection. When either
- * connection ends, so does the other, and the sender reconnects.
+ * Relays one connection from the cluster port to the gossip actor system, so that gossip needs no
+ * extra port in firewalls and NAT. Artery sends data in only one direction on each connection. When
+ * the incoming or the relayed connection ends, so does the other, and the sender reconnects.
  *
  * <pre>
  *   other node ── TLS, ALPN "herald-gossip" ─► cluster port ── TLS ─► 127.0.0.1, any free port
@@ -29,7 +29,7 @@ final class GossipRelay {
   /** The ALPN name that marks a connection as gossip. */
   static final String PROTOCOL = "herald-gossip";
 
-  /** The limit for waiting TLS records, of at most 16 KiB each. */
+  /** The maximum number of queued TLS records, each of up to 16 KiB. */
   private static final int RECORDS_MAX = 512;
 
   private final BoundedSourceQueue<ByteString> records;

@@ -92,7 +92,7 @@ final class HeraldCommand implements Runnable {
   /** The commands whose subcommands call a node. */
   private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "cluster");
 
-  /** In a checkout, the launcher runs these commands itself. */
+  /** The commands that the launcher script runs itself, and only in a source checkout. */
   private static final Set<String> CHECKOUT_COMMANDS = Set.of("build", "release", "bench");
 
   /** Like {@code --help}, but lists all settings instead of the common ones. */
@@ -125,7 +125,7 @@ final class HeraldCommand implements Runnable {
         starter, Terminal.escaping(out), Terminal.escaping(err), commandFirst(arguments));
   }
 
-  /** Moves connection options that precede the command or its subcommand behind them. */
+  /** Moves options such as {@code --server} from before the command or subcommand to after it. */
   static String[] commandFirst(String... arguments) {
     List<String> command = new ArrayList<>();
     List<String> options = new ArrayList<>();
@@ -197,7 +197,7 @@ final class HeraldCommand implements Runnable {
         : Program.named(words.get(0));
   }
 
-  /** Prints the version or help of an NSQ server. */
+  /** Prints the version or help for nsqd, nsqlookupd or nsqadmin mode. */
   private static int explain(Program program, List<String> flags, PrintStream out) {
     if (flags.contains("--version") || flags.contains("-version")) {
       out.println(versionLine(program));
@@ -235,7 +235,7 @@ final class HeraldCommand implements Runnable {
             refuse(err, refusal.getMessage());
             return refusal.exitCode();
           }
-          failure.printStackTrace(err); // picocli would not escape its message
+          failure.printStackTrace(err); // picocli would print the message unescaped
           return FAILED;
         });
     return herald.execute(spelledOut(arguments));
@@ -250,8 +250,8 @@ final class HeraldCommand implements Runnable {
   }
 
   /**
-   * Runs {@code herald start} without picocli. All its flags are settings, and the JVM cannot
-   * archive picocli's classes, because they are compiled for Java 5.
+   * Runs {@code herald start} without picocli, to start faster. All its flags are settings, and
+   * picocli's classes are compiled for Java 5, so the JVM's class data sharing cannot archive them.
    */
   private static int start(
       StartCommand start, Program program, List<String> flags, PrintStream err) {
@@ -265,7 +265,10 @@ final class HeraldCommand implements Runnable {
     }
   }
 
-  /** All subcommands; {@code words} tells the groups and the help what to load. */
+  /**
+   * Declares all subcommands. {@code words} is the command line, which determines the nested
+   * subcommands to load and whether the help lists all settings.
+   */
   private static Subcommands commands(
       RunningNode.Starter starter, PrintStream out, PrintStream err, List<String> words) {
     Confirmation confirmation = Confirmation.atConsole();

@@ -126,8 +126,8 @@ final class HttpEndpoints {
   }
 
   /**
-   * Passes requests for nodes and topics to the lookup endpoints, with their access rules, so that
-   * commands need only one address.
+   * Forwards lookup and cluster requests on the nsqd port to the lookup endpoints, whose access
+   * rules still apply, so that CLI commands need only one address.
    */
   private static HttpSite withLookup(HttpSite nsqd, HttpSite nsqlookupd) {
     return new HttpSite() {

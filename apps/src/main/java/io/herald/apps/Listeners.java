@@ -83,7 +83,7 @@ record Listeners(Settings settings, RunningNode node) {
     return warnings;
   }
 
-  /** The listeners that other machines can reach and that meet a condition, as a phrase. */
+  /** Lists, comma-separated, the externally reachable listeners that meet a condition. */
   private String external(Predicate<Listener> condition) {
     return all().stream()
         .filter(each -> each.address.isExternal() && condition.test(each))
@@ -138,7 +138,7 @@ record Listeners(Settings settings, RunningNode node) {
     return port.requirements(settings).scheme() == Scheme.HTTPS;
   }
 
-  /** Shows the URL for a browser on this machine. */
+  /** The console's listener, shown as a URL that a browser on this machine can open. */
   private Listener console(Endpoint address) {
     Listener port = http("console", address, HttpPort.CONSOLE);
     boolean isEverywhere = address.socketAddress().getAddress().isAnyLocalAddress();

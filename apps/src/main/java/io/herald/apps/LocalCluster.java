@@ -29,7 +29,7 @@ final class LocalCluster {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final String ROW = "%-6s %-8s %-15s %-15s %-15s %s";
 
-  /** A process that a signal ends exits with this code plus the number of the signal. */
+  /** A process killed by a signal exits with this code plus the signal number. */
   private static final int SIGNALED = 128;
 
   private enum Phase {
@@ -49,7 +49,7 @@ final class LocalCluster {
   private boolean wasReady;
   private String leaders = "";
 
-  /** Creates the supervisor; {@code restartCommand} lacks only the number of a node. */
+  /** Creates the supervisor; a node's number is appended to {@code restartCommand} when printed. */
   LocalCluster(
       List<LocalClusterNode> nodes,
       String secret,
@@ -100,8 +100,8 @@ final class LocalCluster {
   }
 
   /**
-   * A graceful shutdown would wait for a quorum that is going away. Acknowledged messages are on
-   * disk already.
+   * Kills all nodes, because a graceful shutdown would wait for a quorum that is also shutting
+   * down. This is safe, because acknowledged messages are already on disk.
    */
   private void killAll() throws IOException, InterruptedException {
     phases.keySet().forEach(node -> node.process().destroyForcibly());
@@ -123,7 +123,7 @@ final class LocalCluster {
       phases.put(node, Phase.RESTARTING);
       if (isAlive) {
         report(node.name() + " is shutting down for a restart");
-        node.process().toHandle().destroy(); // Process.destroy would also close its input
+        node.process().toHandle().destroy(); // Process.destroy would also close its stdin
       }
     } else if (phase == Phase.STARTING && node.isReady()) {
       phases.put(node, Phase.READY);
@@ -161,7 +161,7 @@ final class LocalCluster {
         .reduce("", (last, line) -> line.isBlank() ? last : line);
   }
 
-  /** Reports a change once every Raft group has a leader again. */
+  /** Prints the Raft leaders if they have changed, but only once every group has a leader. */
   private void reportLeaders() throws IOException {
     Set<Integer> groups = new HashSet<>();
     Map<Integer, Long> terms = new HashMap<>();
@@ -173,7 +173,7 @@ final class LocalCluster {
       for (ReplicaSummary replica : replicas) {
         int group = replica.group();
         groups.add(group);
-        // A deposed leader may not know it yet.
+        // A deposed leader may still report itself as leader, so the highest term wins.
         if (replica.role().equals("leader") && replica.term() > terms.getOrDefault(group, -1L)) {
           terms.put(group, replica.term());
           leaderByGroup.put(group, node.name());
@@ -182,7 +182,7 @@ final class LocalCluster {
     }
     String now =
         leaderByGroup.entrySet().stream()
-            .filter(each -> each.getKey() != KeySpace.METADATA) // clients do not depend on it
+            .filter(each -> each.getKey() != KeySpace.METADATA) // irrelevant to clients
             .map(each -> "group " + each.getKey() + " on " + each.getValue())
             .collect(joining(", "));
     boolean isComplete = responding > nodes.size() / 2 && leaderByGroup.size() == groups.size();

@@ -43,9 +43,9 @@ final class LocalClusterNode {
   private Process process;
 
   /**
-   * Describes node {@code number}, from 1; {@code more} are the user's flags for all nodes.
+   * Describes node {@code number}, counted from 1; {@code more} are the user's flags for all nodes.
    *
-   * @throws io.herald.config.SettingException if one of those is invalid
+   * @throws io.herald.config.SettingException if a flag is invalid
    */
   LocalClusterNode(Path directory, int number, int portOffset, List<String> more) {
     this.directory = directory;
@@ -58,7 +58,7 @@ final class LocalClusterNode {
     flags.add(address("tcp-address", 4150 + offset));
     flags.add(address("http-address", 4151 + offset));
     flags.add(address("https-address", 4152 + offset));
-    flags.add("--port-offset=" + offset); // the lookup ports and the console follow the HTTP host
+    flags.add("--port-offset=" + offset); // lookup and console use the HTTP host
     flags.add(address("cluster-address", CLUSTER_PORT + offset));
     for (int seed = 0; seed < COUNT; seed++) {
       flags.add(address("cluster-seed", CLUSTER_PORT + portOffset + seed * PORT_STEP));
@@ -72,8 +72,8 @@ final class LocalClusterNode {
   }
 
   /**
-   * Runs in the node, and halts it at the end of its standard input. That is a pipe from the
-   * supervisor, which the operating system closes even after {@code kill -9}.
+   * Called in the node's process, to halt it when its standard input ends. That input is a pipe
+   * from the supervisor, which the operating system closes even after {@code kill -9}.
    */
   static void exitWithSupervisor() {
     Runnable watch =
@@ -105,7 +105,9 @@ final class LocalClusterNode {
     return directory.resolve(name() + ".pid");
   }
 
-  /** Exists from a request to restart the node until the supervisor has seen it. */
+  /**
+   * The file that requests a restart of the node. The supervisor deletes it once it has seen it.
+   */
   Path restartFile() {
     return directory.resolve(name() + ".restart");
   }
@@ -115,7 +117,7 @@ final class LocalClusterNode {
     return process;
   }
 
-  /** Starts a process with the JVM options of this one, which the launcher has chosen. */
+  /** Starts the node's process with the same JVM options that the launcher gave this process. */
   void start(String secret) throws IOException {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -125,14 +127,14 @@ final class LocalClusterNode {
     command.addAll(
         classPath.contains(File.pathSeparator)
             ? List.of("-cp", classPath, Main.class.getName())
-            : List.of("-jar", classPath)); // its manifest has options too
+            : List.of("-jar", classPath)); // the jar's manifest also sets JVM options
     command.add("start");
     command.addAll(flags);
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()));
-    // The inherited settings may belong to a node with real data.
+    // Drop inherited settings, because they may be meant for a node with real data.
     builder.environment().keySet().removeIf(name -> name.matches("HERALD_.*|NOTIFY_SOCKET"));
     builder.environment().put("HERALD_CLUSTER_SECRET", secret);
     process = builder.start();

@@ -23,8 +23,8 @@ import java.util.function.Supplier;
  *
  * @param readiness the readiness checks by name; while any of them fails, clients should use other
  *     nodes
- * @param publishing the checks that matter only to publishers; they replace those with the same
- *     name
+ * @param publishing the checks that matter only to publishers; each overrides the readiness check
+ *     with the same name
  * @param end stops this node, as SIGTERM does
  * @param endWhenEmpty stops this node once consumers have finished all messages
  */

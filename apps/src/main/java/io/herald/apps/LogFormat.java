@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * it.
  */
 public final class LogFormat extends ContextAwareBase implements Configurator {
-  /** The system property that holds the log line prefix; it may change at any time. */
+  /** The system property for the log line prefix, whose value may change at any time. */
   static final String PREFIX = "HERALD_LOG_PREFIX";
 
   /** The system property that names a custom Logback configuration file. */
@@ -48,9 +48,9 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("io.netty.util.internal.MacAddressUtil", Level.ERROR),
           // The main actor system uses remoting without Akka Cluster, which Akka warns about.
           Map.entry("akka.remote.RemoteActorRefProvider", Level.ERROR),
-          // Warns about connections that ClusterTls closes.
+          // Akka would warn about connections that ClusterTls closes on purpose.
           Map.entry("akka.stream.impl.io.TLSActor", Level.ERROR),
-          // Ratis logs each of its steps at INFO. RatisLog limits its warnings.
+          // Ratis logs each of its steps at INFO. RatisLog rate-limits its warnings.
           Map.entry(RatisLog.LOGGER, Level.WARN),
           // The node itself reports that Cassandra is unavailable, once instead of at every
           // attempt.
@@ -107,8 +107,8 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
   }
 
   /**
-   * Replaces a Logback pattern, whose parser would load a hundred classes. Also prevents log
-   * injection through text received from clients and other servers.
+   * Formats a log line by hand, because Logback's pattern parser would load a hundred classes. Also
+   * prevents log injection through text received from clients and other servers.
    */
   static final class Line extends LayoutBase<ILoggingEvent> {
     private static final String OURS = "io.herald.";
@@ -198,15 +198,15 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * A line of the startup banner. Herald's systemd unit treats lines without a prefix as
-     * warnings.
+     * Adds the INFO prefix to a startup banner line that is not a warning. Herald's systemd unit
+     * treats lines without a prefix as warnings.
      */
     static String onScreen(String line) {
       boolean isMarked = IS_READING && !line.matches(" *(warning|repaired) .*");
       return isMarked ? prioritized(line, Level.INFO) : line;
     }
 
-    /** sd-daemon(3): 3 is error, 4 warning, 6 info, 7 debug. */
+    /** Prefixes each line with its sd-daemon(3) priority: 3 error, 4 warning, 6 info, 7 debug. */
     static String prioritized(String lines, Level level) {
       int priority = 7;
       if (level.isGreaterOrEqual(Level.INFO)) {

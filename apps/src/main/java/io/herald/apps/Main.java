@@ -47,14 +47,15 @@ public final class Main {
     preset("java.util.concurrent.ForkJoinPool.common.parallelism", Integer.toString(threads));
     // Otherwise Netty loads Flight Recorder to register events that are not recorded by default.
     preset("io.netty.jfr.enabled", "false");
-    // Lets requests set the Host header when their URL has an address for a name (see HttpDialer).
+    // HttpDialer puts a resolved IP address in the URL, so it must set the Host header.
     System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
-    // Anyone can register as an nsqd, which the console then queries. By default, the JDK accepts
-    // 384 KiB of response headers and keeps any number of idle connections.
+    // Anyone can register as an nsqd, which the console then queries, so limit the memory
+    // that a hostile server can use. By default, the JDK accepts 384 KiB of response
+    // headers and keeps any number of idle connections.
     preset("jdk.http.maxHeaderSize", "16384");
     preset("jdk.httpclient.connectionPoolSize", "256");
-    // A NAT gateway or a load balancer may forget an idle connection without telling either end.
-    // Some servers close theirs after five seconds.
+    // Close idle connections early: a NAT gateway or load balancer may drop them
+    // silently, and some servers close them after five seconds.
     preset("jdk.httpclient.keepalive.timeout", "4");
     // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.
     // Disabling the extension skips that check, and a node has only one certificate anyway.
@@ -63,8 +64,9 @@ public final class Main {
   }
 
   /**
-   * Describes the first input that the JVM could not decode. It has replaced the invalid bytes with
-   * U+FFFD, so the command would store another message, or use another path.
+   * Describes the first argument, environment variable or path that the JVM could not decode. The
+   * JVM replaces invalid bytes with U+FFFD, so the command would publish an altered message or use
+   * the wrong path.
    */
   static Optional<String> findGarbledInput(String[] arguments, Map<String, String> environment) {
     Map<String, String> inputs = new LinkedHashMap<>();

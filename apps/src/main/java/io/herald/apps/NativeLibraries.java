@@ -6,15 +6,18 @@ import java.io.IOException;
 import java.nio.file.InvalidPathException;
 
 /**
- * Points zstd and Snappy to the native libraries that the build has unpacked, and that the launcher
- * names first in {@code java.library.path}. Netty and LZ4 search that path by themselves.
- * Otherwise, each would first copy its library to /tmp, which may be full, read-only or mounted
+ * Points zstd and Snappy to the native libraries that the build has unpacked. The launcher puts
+ * their directory first in {@code java.library.path}, which Netty and LZ4 search by themselves.
+ * Otherwise, each library would first be copied to /tmp, which may be full, read-only or mounted
  * noexec.
  */
 final class NativeLibraries {
   private NativeLibraries() {}
 
-  /** On other platforms, or without the launcher, the libraries use the temporary directory. */
+  /**
+   * Sets the library paths on Linux. On other platforms, or without the launcher, the libraries
+   * fall back to the temporary directory.
+   */
   static void locate() {
     if (!System.getProperty("os.name").equals("Linux")) {
       return;
@@ -27,7 +30,7 @@ final class NativeLibraries {
     }
     File snappy =
         new File(directory, "libsnappyjava-" + architecture.replace("amd64", "x86_64") + ".so");
-    if (exists(snappy) && !exists(new File("/etc/alpine-release"))) { // it needs glibc
+    if (exists(snappy) && !exists(new File("/etc/alpine-release"))) { // Snappy needs glibc
       Main.preset("org.xerial.snappy.lib.path", directory);
       Main.preset("org.xerial.snappy.lib.name", snappy.getName());
     }

@@ -89,19 +89,26 @@ final class Node {
   static final Duration START_DEADLINE = Duration.ofMinutes(10);
   private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
-  /** How long startup waits for topics to be listed during a cold start of the cluster. */
+  /**
+   * How long a cold start of the cluster waits for stored topics to appear in the lookup registry.
+   */
   private static final Duration LISTED_WITHIN = Duration.ofSeconds(20);
 
   /**
-   * The shorter wait once some topics are listed. In an established cluster, the only missing
-   * topics are those deleted through a lookup port but not on the nodes.
+   * The shorter wait that applies once some topics have appeared in the registry. In a running
+   * cluster, a topic is missing only if it was deleted through a lookup port but not on the nodes.
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
 
-  /** Extends both waits for each missing topic, because a leader lists a whole shard at once. */
+  /**
+   * Added to both waits for each missing topic, because a leader registers a whole shard at once.
+   */
   private static final Duration LISTING_PER_TOPIC = Duration.ofMillis(4);
 
-  /** Polls become rarer with every this many topics, because each one copies all names. */
+  /**
+   * The polling interval grows by one step for every 500 stored topics, because each poll copies
+   * all topic names.
+   */
   private static final int TOPICS_PER_POLL = 500;
 
   /** The time that a new leader gets to register its topics with external nsqlookupds. */
@@ -143,7 +150,7 @@ final class Node {
   private final Nsqlookupds lookupds;
   private final NodeShutdown shutdown;
   private final LookupRegistry lookup;
-  private final Optional<NodeAgreement> agreement; // with a shared store
+  private final Optional<NodeAgreement> agreement; // present only with a shared store
   private final ClusterView cluster;
   private final Backlog backlog;
   private volatile boolean isReady;
@@ -219,7 +226,7 @@ final class Node {
       AkkaStartupLog.restorePorts();
       cluster.announce(this::profile); // lets other nodes see the catch-up progress
       if (isShared) {
-        recoverStore(); // other nodes can delay this indefinitely; clients get the reason meanwhile
+        recoverStore(); // may wait indefinitely for other nodes; clients are told why
       }
       ProducerInfo self = self();
       statsd = statsd(self);
@@ -376,7 +383,9 @@ final class Node {
         () -> cluster.others(system.address()));
   }
 
-  /** Waits until the statistics are complete, but not for a topic that cannot be read. */
+  /**
+   * Waits until the stats of all topics are loaded, with a timeout in case a topic is unreadable.
+   */
   private void awaitLoaded() {
     long begun = System.nanoTime();
     BrokerStats stats = broker.stats();
@@ -458,7 +467,7 @@ final class Node {
               Behaviors.<Void>empty(),
               "herald",
               setup.and(BootstrapSetup.create(NodeConfig.of(settings, loops, store))));
-      for (int loop = 0; loop < loops.count(); loop++) { // each reports whether its loop is alive
+      for (int loop = 0; loop < loops.count(); loop++) { // these actors probe the loops
         Props onLoop = DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
         NodeActors.start(system, Behaviors.empty(), "herald-loop-" + loop, onLoop);
       }
@@ -473,13 +482,13 @@ final class Node {
   }
 
   /**
-   * The channels and settings that a new topic already has, in this cluster and in external
-   * nsqlookupds.
+   * Finds the channels and settings that a topic being created here already has on other nodes of
+   * the cluster and in external nsqlookupds.
    */
   private final class ChannelsElsewhere implements KnownChannels {
     @Override
     public CompletionStage<Listing> of(TopicName topic) {
-      if (nsqd.isImporting(topic)) { // it keeps the channels and pauses that it had in nsqd
+      if (nsqd.isImporting(topic)) { // an imported topic keeps its nsqd channels and pauses
         return CompletableFuture.completedFuture(Listing.NONE);
       }
       return settingsSync
@@ -497,7 +506,7 @@ final class Node {
     }
 
     private CompletionStage<Listing> external(TopicName topic) {
-      return settings.broker().tcpAddress().isPath() // such a node never connects to them
+      return settings.broker().tcpAddress().isPath() // a Unix socket node skips nsqlookupds
           ? CompletableFuture.completedFuture(Listing.NONE)
           : lookupds.listing(topic);
     }
@@ -642,7 +651,9 @@ final class Node {
     }
   }
 
-  /** Waits for the other nodes. If they reject this node, the failure has the reason. */
+  /**
+   * Waits for a step that depends on other nodes. If they reject this node, throws their reason.
+   */
   private void awaitOthers(String what, CompletionStage<Done> stage, Duration limit)
       throws Exception {
     try {
@@ -653,8 +664,8 @@ final class Node {
   }
 
   /**
-   * Waits until all stored topics are listed, which takes a while after a full cluster restart. A
-   * consumer that does not find its topic would not retry for a minute.
+   * Waits until all stored topics appear in the lookup registry, which takes a while after a full
+   * cluster restart. A consumer that does not find its topic would not retry for a minute.
    */
   private void awaitListed(List<TopicName> stored) {
     Set<String> missing = new HashSet<>();
@@ -723,8 +734,8 @@ final class Node {
   }
 
   /**
-   * Consumers look up their topic once when they are disconnected, so the new leaders must have
-   * registered it by then.
+   * Disconnects from external nsqlookupds after giving the new leaders time to register the topics,
+   * because a disconnected consumer looks up its topic right away, but only once.
    */
   private void leaveLookupds() throws Exception {
     if (cluster.hasSuccessor() && !lookupds.addresses().isEmpty()) {
@@ -774,7 +785,7 @@ final class Node {
   /**
    * Registers this node's topics and channels in the lookup registry and with nsqlookupds.
    *
-   * @param lookupds empty with a shared store, where they follow the registry
+   * @param lookupds empty with a shared store, where the nsqlookupds are updated from the registry
    */
   record TopicAnnouncer(LookupRegistry lookup, Optional<Nsqlookupds> lookupds)
       implements TopicListener {

@@ -25,14 +25,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies the rules of {@link DataSettings} on a node with a shared store, and keeps their state in
- * {@code DIR/cluster-settings.json}. One thread calls {@link #received}; the other methods are
- * thread-safe.
+ * Keeps a node with a shared store in agreement with the cluster-wide settings, by the rules of
+ * {@link DataSettings}, and saves the state in {@code DIR/cluster-settings.json}. One thread calls
+ * {@link #received}; the other methods are thread-safe.
  */
 final class NodeAgreement implements SharedState {
   private static final Logger LOG = LoggerFactory.getLogger(NodeAgreement.class);
 
-  /** A node that is starting needs some time to hear from all others. */
+  /** How long after startup this node waits before it warns about nodes it has not heard from. */
   private static final long OVERDUE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final Settings configured;
@@ -44,7 +44,7 @@ final class NodeAgreement implements SharedState {
   private volatile List<String> warnings = List.of();
   private final long startedNanos = System.nanoTime();
   private Map<String, String> values;
-  private List<Object> inputs = List.of(); // of the last comparison
+  private List<Object> inputs = List.of(); // what received() last compared
   private CompletableFuture<Boolean> saved = CompletableFuture.completedFuture(false);
 
   /** Reads the stored state; {@code self} is this node's cluster address. */
@@ -65,7 +65,10 @@ final class NodeAgreement implements SharedState {
     inEffect = DataSettings.apply(values, configured);
   }
 
-  /** This node's settings with the cluster's values; the same instance until those change. */
+  /**
+   * This node's settings, overridden by the cluster-wide values. Returns the same instance until
+   * those values change.
+   */
   Settings inEffect() {
     return inEffect;
   }
@@ -133,7 +136,7 @@ final class NodeAgreement implements SharedState {
     warnings = found;
   }
 
-  /** A failure is retried with the next heartbeat. */
+  /** Saves the state; returns false on failure, so that the next heartbeat triggers a retry. */
   private boolean save(DataSettings latest) {
     Path directory = configured.node().dataPath();
     try {

@@ -36,7 +36,10 @@ final class NodeLeases implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeLeases.class);
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(5);
 
-  /** How long ending the session may take; otherwise other nodes wait for the lease to expire. */
+  /**
+   * The timeout for ending the lease session. If it passes, other nodes wait for the lease to
+   * expire.
+   */
   private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
 
   private final LeaseThread thread = new LeaseThread();
@@ -45,8 +48,8 @@ final class NodeLeases implements AutoCloseable {
   private final SessionFile sessionFile;
   private final CompletionStage<Boolean> formerEnded;
   private final CompletableFuture<Done> joined = new CompletableFuture<>();
-  private volatile String obstacle = "waiting for a lease from Cassandra"; // as last logged
-  private volatile LeaseLeadership leadership; // null until it is opened
+  private volatile String obstacle = "waiting for a lease from Cassandra"; // last logged
+  private volatile LeaseLeadership leadership; // null until open() is called
   private Supplier<Set<Endpoint>> reachable;
   private TransferDamper damper;
 
@@ -55,7 +58,7 @@ final class NodeLeases implements AutoCloseable {
     this.table = table;
     this.settings = settings;
     this.sessionFile = new SessionFile(directory);
-    this.formerEnded = sessionFile.endFormer(table); // early, so that its shards fail over
+    this.formerEnded = sessionFile.endFormer(table); // early, so the old shards fail over
   }
 
   /** Creates the leadership, which leads nothing until {@link #join}. */
@@ -130,7 +133,7 @@ final class NodeLeases implements AutoCloseable {
                 + " cluster, use another --cassandra-keyspace");
   }
 
-  /** The nodes that have a session; empty until this one has joined them. */
+  /** The nodes that have a lease session; empty until this node has joined the cluster. */
   Set<Endpoint> nodes() {
     return joined.isDone() ? Set.copyOf(leadership.nodes()) : Set.of();
   }

@@ -45,14 +45,15 @@ final class NodeShutdown {
     shutdown.addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "herald-drain", this::drain);
   }
 
-  /** Completes when the node must stop: normally on request, otherwise with the reason. */
+  /** Completes when the node must stop: normally if requested, otherwise exceptionally. */
   CompletionStage<Void> ended() {
     return ended;
   }
 
   /**
-   * Mirrors the given stage, but fails if the node must stop first, or is cancelled if it was asked
-   * to. Actors never reply once they have terminated.
+   * Mirrors the given stage, unless the node stops first: the result then fails with the cause, or
+   * is canceled if the stop was requested. This avoids waiting forever for a terminated actor's
+   * reply.
    */
   <T> CompletionStage<T> unlessEnded(CompletionStage<T> answer) {
     CompletableFuture<T> either = answer.toCompletableFuture().copy();
@@ -82,9 +83,9 @@ final class NodeShutdown {
   }
 
   /**
-   * Drains, then stops the actors and the event loops. Akka waits 10 s for the actor system to
-   * terminate. A store whose peers are unreachable can take longer, and still needs the event
-   * loops.
+   * Drains the node, then stops the actors and the event loops. Akka waits only 10 s for the actor
+   * system to terminate, but a store whose peers are unreachable can take longer. The store still
+   * needs the event loops, so they stop only after the termination.
    */
   void run(EventLoops loops) throws Exception {
     requested = true;

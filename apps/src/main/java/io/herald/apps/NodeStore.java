@@ -39,12 +39,11 @@ interface NodeStore extends AutoCloseable {
     };
   }
 
-  /** Configuration for the ActorSystem; overrides the rest. */
+  /** The store's configuration for the ActorSystem; overrides all other configuration. */
   default Config config() {
     return ConfigFactory.empty();
   }
 
-  /** Adds what the store needs to the ActorSystem's setup. */
   default ActorSystemSetup addTo(ActorSystemSetup setup) {
     return setup;
   }
@@ -57,22 +56,24 @@ interface NodeStore extends AutoCloseable {
 
   /**
    * Repairs damage from a crash; completes when the store can be used. Fails if the other nodes
-   * reject this one.
+   * reject this node.
    */
   CompletionStage<Done> recover();
 
   /**
-   * Supplies what the store needs to place its leaders. Called just before the node runs topics.
+   * Supplies what the store needs to place shard leaders. Called just before the node starts
+   * topics.
    *
-   * @param reachable supplies the cluster addresses of the nodes that this one has contact with
+   * @param reachable supplies the cluster addresses of the nodes that this node can reach
    */
   default void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {}
 
   /**
-   * Starts to take shards, if the store does not elect their leaders itself. Called once the broker
-   * listens for them.
+   * Starts acquiring shards, unless the store elects shard leaders itself. Called once the broker
+   * is listening for leadership changes.
    *
-   * @return fails, with a message for the operator, after {@code --cluster-join-timeout}
+   * @return a stage that fails, with a message for the operator, after {@code
+   *     --cluster-join-timeout}
    */
   default CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
     return CompletableFuture.completedFuture(Done.getInstance());
@@ -91,12 +92,17 @@ interface NodeStore extends AutoCloseable {
   /** See {@link io.herald.http.NodeStatus#backup}. */
   InputStream backup(Set<String> topics);
 
-  /** The nodes whose settings count; see {@link DataSettings}. Empty while they are unknown. */
+  /**
+   * The nodes that take part in agreeing on the cluster-wide {@link DataSettings}. Empty while they
+   * are unknown.
+   */
   default Set<Endpoint> members() {
     return Set.of();
   }
 
-  /** The cluster's settings, if the store keeps them for nodes with new data directories. */
+  /**
+   * The cluster-wide settings, if the store saves them so that a new node can read them at startup.
+   */
   default Optional<DataSettings> agreedSettings() throws IOException {
     return Optional.empty();
   }
@@ -104,7 +110,7 @@ interface NodeStore extends AutoCloseable {
   /** Merges a node's state into {@link #agreedSettings}. Blocks. */
   default void agree(DataSettings settings) throws IOException {}
 
-  /** Empty unless the store is replicated. */
+  /** Access to Raft replication; empty unless the store is replicated. */
   default Optional<Replicas> replication() {
     return Optional.empty();
   }
@@ -114,7 +120,7 @@ interface NodeStore extends AutoCloseable {
     return List.of();
   }
 
-  /** Why this node would not count towards a quorum if another one stopped; empty if it would. */
+  /** Why this node could not help form a quorum if another node stopped; empty if it could. */
   default Optional<String> laggingBecause() {
     return Optional.empty();
   }

@@ -17,10 +17,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Reserves a node's ports before it writes anything or waits for its store or its peers. If a port
- * is in use, the data directory probably belongs to the server that has it, such as a running nsqd.
+ * is in use, the data directory probably belongs to the server on that port, such as a running
+ * nsqd.
  *
  * <p>The ports are bound but do not listen, because a node cannot respond until it has opened its
- * store. Clients are refused, and a second node with the same ports fails immediately.
+ * store. TCP connections are refused, and a second node with the same ports fails immediately.
  */
 final class PortCheck implements AutoCloseable {
   private record Reserved(String flag, Endpoint address, SocketChannel socket) {}
@@ -101,7 +102,7 @@ final class PortCheck implements AutoCloseable {
       if (isNeeded) {
         throw taken;
       }
-      if (settings.store().store().isShared()) { // the startup banner has to wait for a quorum
+      if (settings.store().store().isShared()) { // warn now: the banner waits for a quorum
         LoggerFactory.getLogger(PortCheck.class)
             .warn("{}; this node starts without a console", StartCommand.cause(taken));
       }
@@ -136,8 +137,9 @@ final class PortCheck implements AutoCloseable {
   }
 
   /**
-   * Only a socket without SO_REUSEADDR excludes other nodes, but it cannot be bound while
-   * connections of the previous process are in TIME_WAIT.
+   * Binds without SO_REUSEADDR if possible, because only that keeps other nodes from binding the
+   * port. Falls back to SO_REUSEADDR, which is needed while the previous process's connections are
+   * in TIME_WAIT.
    */
   private static SocketChannel bound(Endpoint address) throws IOException {
     try {
@@ -157,7 +159,7 @@ final class PortCheck implements AutoCloseable {
     }
   }
 
-  /** Releases the ports for other nodes, which open before those for clients. */
+  /** Releases the cluster ports, whose listeners start before those of the client ports. */
   void releaseClusterPorts() {
     release(clusterPorts);
   }
@@ -172,7 +174,8 @@ final class PortCheck implements AutoCloseable {
   private static void release(List<Reserved> ports) {
     for (Reserved port : ports) {
       try (SocketChannel socket = port.socket()) {
-        // A child process that is being spawned keeps the socket open for a moment longer.
+        // Allow rebinding at once, even if a child process that is being spawned keeps the
+        // socket open for a moment longer.
         socket.setOption(SO_REUSEADDR, true);
       } catch (IOException failure) {
         throw new UncheckedIOException(failure);

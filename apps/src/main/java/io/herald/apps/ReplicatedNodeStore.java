@@ -50,8 +50,8 @@ final class ReplicatedNodeStore implements NodeStore {
   private static final long LOG_BYTES = 128L << 20;
 
   /**
-   * Limits the Raft log size to the disk size divided by this number. Each group retains up to
-   * twice that size, and all together at most an eighth of a small disk.
+   * The Raft log size is at most the disk size divided by this number. Each group retains up to
+   * twice that size, so all groups together use at most an eighth of a small disk.
    */
   private static final int LOGS_PER_DISK = 64;
 
@@ -131,8 +131,8 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   /**
-   * Refuses to open a replica as an embedded store, because the other replicas would miss new
-   * writes.
+   * Rejects a replica's data directory when the node starts with the embedded store, because the
+   * other replicas would miss new writes.
    */
   static void rejectReplica(DataDirectory directory) throws IOException {
     if (FileStatus.exists(directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY))) {
@@ -203,7 +203,8 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public InputStream backup(Set<String> topics) {
     replicas.requireAdmitted();
-    // First, because a topic whose group has no quorum may appear not to exist.
+    // Start the backup before the check, because a topic whose Raft group has no quorum
+    // may appear not to exist.
     InputStream backup = replicas.backup(topics);
     EmbeddedNodeStore.checkExist(topics, store);
     return backup;

@@ -57,14 +57,16 @@ public record RunningNode(
     RunningNode start(LoadedSettings settings, Serving serving) throws Exception;
   }
 
-  /** Is told when a starting node begins to serve clients, and must therefore stop gracefully. */
+  /**
+   * Notified when a starting node begins to serve clients; from then on, it must stop gracefully.
+   */
   @FunctionalInterface
   public interface Serving {
     /**
-     * Called at most once, before the start returns.
+     * Called at most once, before the node's startup completes.
      *
-     * @param stop makes the node drain and cancel its start; does not block
-     * @param stopLimit how long that may take before the process is killed
+     * @param stop makes the node drain and cancel its startup; does not block
+     * @param stopLimit how long stopping may take before the process is killed
      */
     void begins(Runnable stop, Duration stopLimit);
   }

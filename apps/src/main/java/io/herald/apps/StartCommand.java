@@ -116,7 +116,7 @@ final class StartCommand implements Callable<Integer> {
       return STOPPED;
     } catch (Exception failure) {
       LoggerFactory.getLogger(StartCommand.class).debug("Start failed", failure);
-      LogQueue.finish(); // the reason is the last line
+      LogQueue.finish(); // flush, so that the reason is the last line
       print(err, List.of("herald: cannot start: " + cause(failure)));
       return FAILED;
     }
@@ -201,7 +201,9 @@ final class StartCommand implements Callable<Integer> {
         node.ended());
   }
 
-  /** A blocked stream must not keep the node from starting or exiting. */
+  /**
+   * Prints with a timeout, so that a blocked stream cannot keep the node from starting or exiting.
+   */
   private static void print(PrintStream stream, List<String> lines) {
     Runnable write =
         () -> {
@@ -230,8 +232,9 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * The exception's message and that of its root cause (often an OS error), on one line. Libraries
-   * may include arbitrary input that they failed to parse.
+   * The exception's message and that of its root cause (often an OS error), on one line. The text
+   * is escaped and truncated, because libraries may quote arbitrary input that they failed to
+   * parse.
    */
   static String cause(Throwable failure) {
     Throwable root = failure;

@@ -15,7 +15,7 @@ import picocli.CommandLine.Model.CommandSpec;
  * the command that is run gets loaded.
  */
 final class Subcommands {
-  /** {@code type} has the command's description; a command without one is hidden from the help. */
+  /** A subcommand; {@code type} supplies its description, and is empty for a hidden command. */
   private record Entry(Optional<Class<?>> type, Supplier<CommandLine> loader) {}
 
   private final Map<String, Entry> byName = new LinkedHashMap<>();
@@ -28,15 +28,14 @@ final class Subcommands {
     byName.put(name, new Entry(Optional.empty(), loader));
   }
 
-  /** Loads all commands. */
   CommandLine addAllTo(CommandLine herald) {
     byName.forEach((name, entry) -> herald.addSubcommand(name, entry.loader.get()));
     return herald;
   }
 
   /**
-   * Loads the command that the arguments name. If they do not start with it, the other commands are
-   * added as summaries, for the help and for spelling suggestions.
+   * Loads the command that the arguments name. Unless that command is the first argument, the other
+   * commands are added as summaries, for the help and for spelling suggestions.
    */
   CommandLine addTo(CommandLine herald, List<String> arguments) {
     String named = arguments.stream().filter(byName::containsKey).findFirst().orElse("");
@@ -61,8 +60,9 @@ final class Subcommands {
   }
 
   /**
-   * Loads a group such as {@code topic}, whose annotation has {@code addMethodSubcommands=false},
-   * with only the subcommand that the second argument names, or else with all of them.
+   * Loads a command group such as {@code topic}, whose annotation has {@code
+   * addMethodSubcommands=false}. If the second argument names a subcommand, only that subcommand is
+   * loaded; otherwise all are.
    */
   static CommandLine group(Object group, List<String> arguments) {
     List<Method> all = CommandLine.getCommandMethods(group.getClass(), null);

@@ -73,8 +73,9 @@ final class TestNode implements AutoCloseable {
   }
 
   /**
-   * Defaults that only flags can override. The inherited environment may belong to a node with real
-   * data, and a test that used its store or cluster would empty real topics.
+   * Replaces all HERALD_ variables with test defaults, which only flags can override. The inherited
+   * environment may be meant for a node with real data, and a test that used that node's store or
+   * cluster would empty real topics.
    */
   Map<String, String> environment(Map<String, String> given) {
     Map<String, String> all = new HashMap<>(given);

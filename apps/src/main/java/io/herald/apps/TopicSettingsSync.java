@@ -37,9 +37,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /**
- * Exchanges a topic's settings and pauses between independent nodes, for one that creates the
- * topic. Otherwise, a paused channel would deliver there, and messages that consumers fail on would
- * be redelivered forever.
+ * Lets an independent node that creates a topic copy the topic's settings and pauses from the other
+ * nodes. Otherwise, a paused channel would deliver on the new node, and messages that consumers
+ * fail on would be redelivered there forever.
  */
 public final class TopicSettingsSync {
   private static final String NAME = "herald-settings";
@@ -73,7 +73,10 @@ public final class TopicSettingsSync {
         Props.empty().withDispatcherFromConfig(MetricsHistory.DISPATCHER));
   }
 
-  /** Reports the topic as absent during the query, so that two nodes never wait for each other. */
+  /**
+   * Runs the query, and meanwhile tells other nodes that the topic does not exist here, so that two
+   * nodes that create the same topic never wait for each other.
+   */
   CompletionStage<Listing> whileCreating(
       TopicName topic, Supplier<CompletionStage<Listing>> query) {
     creating.add(topic);
@@ -96,7 +99,10 @@ public final class TopicSettingsSync {
                     : Listing.incomplete(system.address() + ": " + failure.getMessage()));
   }
 
-  /** Omits what applies only to this node, and unpauses, because a pause on any node prevails. */
+  /**
+   * The settings that another node should inherit. Omits node-local settings, and omits the "not
+   * paused" state, because a pause on any node takes precedence.
+   */
   private static Listing inheritable(TopicStats topic, TopicConfig config) {
     List<Value> values = new ArrayList<>(topic.paused() ? List.of(Value.TOPIC_PAUSED) : List.of());
     Map<String, String> own =

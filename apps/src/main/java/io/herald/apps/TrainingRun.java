@@ -30,7 +30,7 @@ public final class TrainingRun {
 
   /**
    * The time limit for the training run, which delays the first start. A node can run without the
-   * archive.
+   * class archive.
    */
   private static final int LIMIT_MINUTES = 2;
 
@@ -52,7 +52,7 @@ public final class TrainingRun {
     System.exit(status); // a node that failed to start may have left threads running
   }
 
-  /** Only a node that has a peer loads Akka Cluster and completes a TLS handshake. */
+  /** Runs two nodes, because only a node with a peer loads Akka Cluster and the TLS handshake. */
   private static int runCluster(String data) throws IOException {
     String address = "127.0.0.1:" + freePort();
     String seed = "--cluster-seed=" + address;
@@ -128,7 +128,7 @@ public final class TrainingRun {
     System.exit(ERROR);
   }
 
-  /** Archives the classes of the most common commands, whose startup time users notice. */
+  /** Runs the most common commands, so that their classes are archived and they start faster. */
   private static void useTools(Endpoint node) {
     String address = "--server=" + node;
     InputStream input = new ByteArrayInputStream("message".getBytes(US_ASCII));

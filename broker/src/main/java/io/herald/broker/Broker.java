@@ -70,11 +70,13 @@ public interface Broker {
 
   /**
    * Publishes a later part of a request that is too large to be stored at once. The topic's publish
-   * limit rejects it only if the parts together are oversized while another publisher's oversized
-   * batch is being paid off. Otherwise, such a request could never complete.
+   * limit treats such parts leniently, because the request could otherwise never complete. It
+   * rejects a part only if the parts together are oversized and the limit is still recovering from
+   * another publisher's oversized batch.
    *
    * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
-   * @param isAdmitted whether the request's largest part is stored; the limit then rejects no other
+   * @param isAdmitted whether the request's largest part is already stored; if so, the limit never
+   *     rejects this part
    */
   default CompletionStage<Published> publishRest(
       TopicName topic,
@@ -131,9 +133,9 @@ public interface Broker {
   CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request);
 
   /**
-   * Sends a request that can be canceled. The partitions abandon a query. A {@linkplain
-   * TopicRequest#isConditional conditional} change is dropped if it still waits for its topic, and
-   * any other change completes.
+   * Sends a request that can be canceled. On cancellation, the partitions abandon a query, and a
+   * {@linkplain TopicRequest#isConditional conditional} change is dropped if it is still waiting
+   * for its topic. Any other change runs to completion.
    */
   default CompletionStage<PartitionResults> ask(
       TopicName topic, TopicRequest request, Cancellation cancellation) {
@@ -145,7 +147,7 @@ public interface Broker {
     return change(topic, change, Cancellation.NONE);
   }
 
-  /** The same for a request that can be canceled, as in {@link #ask}. */
+  /** Sends a change that can be canceled; see {@link #ask} for the effect of a cancellation. */
   default CompletionStage<Done> change(TopicName topic, Change change, Cancellation cancellation) {
     return ask(topic, change, cancellation).thenApply(all -> Done.getInstance());
   }
@@ -187,16 +189,16 @@ public interface Broker {
   Optional<String> unhealthyReason();
 
   /**
-   * The health in statistics: the {@link #unhealthyReason}, or any other reason why this node
-   * rejects every publish, such as a drain.
+   * The health problem that statistics report: the {@link #unhealthyReason}, or any other reason
+   * why this node rejects every publish, such as a drain.
    */
   default Optional<String> rejectionReason() {
     return unhealthyReason();
   }
 
   /**
-   * Why the statistics of all nodes together may omit topics or partitions, as far as this node can
-   * tell. It names no topic or node, so every caller may see it.
+   * Why the combined statistics of all nodes may omit topics or partitions, as far as this node can
+   * tell. The text names no topic or node, so it is safe to show to any caller.
    *
    * @param topic the only topic of interest, if any
    */

@@ -21,9 +21,9 @@ import java.util.function.Supplier;
  * @param eventWriter writes events without going through an actor; empty if unsupported
  * @param purge deletes all data for a persistence ID
  * @param leadership determines which node runs a topic or partition
- * @param parts the store's Raft groups, if some are closer to this node than others
+ * @param parts the store's Raft groups; empty unless the store is replicated
  * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never. A new
- *     replica learns it before it leads a shard
+ *     replica learns this time before it leads a shard
  * @param trouble the last failure, or empty if the store is healthy
  * @param archive the object store for sealed segments; empty without {@code --archive}
  */
@@ -39,7 +39,10 @@ public record BrokerStore(
     Supplier<Optional<String>> trouble,
     Optional<SegmentArchive> archive) {
 
-  /** Lists at least the shards that this node leads, without waiting for other Herald nodes. */
+  /**
+   * A query for persistence IDs that does not wait for other Herald nodes. It covers at least the
+   * shards that this node leads.
+   */
   CurrentPersistenceIdsQuery localIds() {
     return journal instanceof EmbeddedReadJournal embedded
         ? embedded::localPersistenceIds

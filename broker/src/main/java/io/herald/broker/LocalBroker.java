@@ -115,16 +115,21 @@ public final class LocalBroker implements Broker {
   /** How long statistics wait for a store that is slow to load a cursor. */
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
 
-  /** How long statistics wait for fresh counters if there are too many topics to wait for. */
+  /**
+   * How long statistics wait for fresh counters when there are too many topics to await loading.
+   */
   private static final Duration MANY_TOPICS_LIMIT = Duration.ofMillis(200);
 
-  /** This many topics load in a moment, so statistics wait for them instead of being incomplete. */
+  /** Up to this many topics load quickly, so statistics wait for them rather than be incomplete. */
   public static final int AWAITED_TOPICS_MAX = 32;
 
-  /** The longest wait for those topics. */
+  /** The longest that statistics wait for such a small number of topics to load. */
   public static final Duration AWAITED_TOPICS_LIMIT = Duration.ofSeconds(10);
 
-  /** A sweep for deleted partitions lists all persistence IDs, so it runs less often. */
+  /**
+   * The number of retention check intervals between sweeps for deleted partitions. A sweep is
+   * expensive, because it lists all persistence IDs.
+   */
   private static final int CHECKS_PER_SWEEP = 10;
 
   private static final Props ON_LOOP = DispatcherSelector.fromConfig(EventLoops.dispatcher(0));
@@ -146,7 +151,7 @@ public final class LocalBroker implements Broker {
   private final TopicRequests topicRequests;
   private final Publisher publisher;
   private final Publisher loopPublisher;
-  private volatile int storedAtStart; // topics
+  private volatile int storedAtStart; // the number of stored topics
   private volatile Supplier<Set<Endpoint>> servingPeers = Set::of;
   private volatile CompletionStage<Done> recovered =
       CompletableFuture.completedFuture(Done.getInstance());
@@ -241,7 +246,10 @@ public final class LocalBroker implements Broker {
         objects, () -> owner(objects), peers, Materializer.matFromSystem(system), stats.archive());
   }
 
-  /** A node knows its cluster before it runs any partition. */
+  /**
+   * The owner ID of this node's archive objects. The cluster ID is present, because a node joins
+   * its cluster before it runs any partition.
+   */
   private long owner(SegmentArchive objects) {
     long restoredMillis = store.restoredMillis().getAsLong();
     RaftGroups cluster = store.parts().orElse(null);
@@ -251,7 +259,10 @@ public final class LocalBroker implements Broker {
             cluster.clusterId().orElseThrow(), Math.max(restoredMillis, cluster.copiedMillis()));
   }
 
-  /** Sweeps periodically. After a failure, the tombstones remain for the next sweep. */
+  /**
+   * Schedules the periodic cleanup of deleted partitions. After a failure, their tombstones remain
+   * for the next sweep.
+   */
   private void sweepLater(Tombstones tombstones) {
     Runnable sweep =
         () -> {
@@ -266,11 +277,11 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * All local manifests, and the tombstones of the shards that this node leads. Any other replica
-   * may be incomplete.
+   * The persistence IDs of all local manifests, and of the tombstones in the shards that this node
+   * leads. Tombstones in other shards are left out, because a follower's replica may be incomplete.
    */
   private CompletionStage<List<String>> ledPartitionIds() {
-    if (!shards.unavailableShards().isEmpty()) { // their recovery may need the tombstones
+    if (!shards.unavailableShards().isEmpty()) { // recovering them may need the tombstones
       return CompletableFuture.completedStage(List.of());
     }
     return store
@@ -310,7 +321,10 @@ public final class LocalBroker implements Broker {
             system.dispatchers().lookup(DispatcherSelector.fromConfig(MetricsHistory.DISPATCHER)));
   }
 
-  /** Topics, keys and channels log their own shortages, and the caches are full by design. */
+  /**
+   * Logs exhausted memory budgets. Topics, keys and channels log their own shortages, and the
+   * caches are meant to be full.
+   */
   private void logShortages() {
     logShortage(HeapBudget.CONNECTIONS, "Close some of those connections, disable compression");
     logShortage(HeapBudget.CLIENTS, "Have those clients send fewer or smaller requests at once");
@@ -324,7 +338,10 @@ public final class LocalBroker implements Broker {
         .ifPresent(shortage -> LOG.warn("{}. {}, or raise HERALD_HEAP", shortage, remedy));
   }
 
-  /** Waits for the stored topics to load, so that graphs do not start with an empty node. */
+  /**
+   * Takes the periodic samples. The metrics history is skipped until the stored topics have loaded,
+   * so that graphs do not start with an empty node.
+   */
   private void sample() {
     shared.heap().count(NodeClock.monotonicNanos());
     stats.traffic().sweep(stats.topics()::containsKey);
@@ -365,8 +382,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Lists the topics of a shared store once, during startup. Announces those that have no leader to
-   * do so.
+   * Lists the topics of a shared store once, during startup. Also announces the topics that
+   * currently have no leader, because a topic is normally announced by its leader.
    */
   public CompletionStage<List<TopicName>> topicsAtStart() {
     return storedTopics()
@@ -399,13 +416,12 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<Set<TopicName>> topics() {
     return CompletableFuture.runAsync(shards::requireStarted, Runnable::run)
-        .thenCompose(
-            started -> storedTopics()) // includes those that run elsewhere or are unreadable
+        .thenCompose(started -> storedTopics()) // includes remote and unreadable topics
         .thenApply(
             names -> {
               Set<TopicName> all = new HashSet<>(names);
               all.addAll(stats.topics().keySet());
-              // The store omits a shard of which no replica responds.
+              // The store omits a shard if none of its replicas responds, so add its topics.
               shared.listener().announcedTopics().keySet().stream()
                   .filter(name -> directory.unavailableReason(name).isPresent())
                   .forEach(all::add);
@@ -516,7 +532,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Stops unused topics, which shortens the pause of {@link #handOff}; completes within seconds.
+   * Stops unused topics, so that {@link #handOff} interrupts clients for less time; completes
+   * within seconds.
    */
   public CompletionStage<Done> prepareHandOff() {
     return shards.prepareToLeave();
@@ -667,7 +684,7 @@ public final class LocalBroker implements Broker {
     } else if (cancellation.isCanceled()) {
       return CompletableFuture.failedFuture(Cancellation.error());
     }
-    Cancellation step = new Cancellation(); // a request may make thousands of queries
+    Cancellation step = new Cancellation(); // per query: a request may make thousands
     CompletionStage<PartitionResults> results =
         topicRequests.ask(false, replyTo -> new TopicsProtocol.Ask(topic, request, step, replyTo));
     cancellation.during(results, Signal.CLOSED, step::cancel);
@@ -690,7 +707,7 @@ public final class LocalBroker implements Broker {
     return writeFailureReason().or(NodeActors.of(system)::lastProblem);
   }
 
-  /** Sets the source of the cluster addresses of the other nodes that serve clients. */
+  /** Sets the supplier of the cluster addresses of the other nodes that serve clients. */
   public void servingPeers(Supplier<Set<Endpoint>> source) {
     servingPeers = source;
   }
@@ -753,9 +770,9 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * The reason why clients should use other nodes, or empty. That excludes a full disk, which only
-   * consumers can empty, and failing writes of the embedded store, whose messages no other node
-   * has.
+   * The reason why clients should use other nodes, or empty. A full disk is not such a reason,
+   * because only consumers can free the space. Neither are write failures of the embedded store,
+   * because no other node has its messages.
    */
   public Optional<String> unavailableReason() {
     boolean isDiskMissing = reserve.trouble() != null && store.disk().absence().isPresent();

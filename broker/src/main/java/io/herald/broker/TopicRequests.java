@@ -57,7 +57,8 @@ final class TopicRequests {
 
   /**
    * Like {@link #change}, for a change that must not begin after its caller has stopped waiting.
-   * The command's cancellation is signaled when the caller leaves, and before it gets any answer.
+   * The command is canceled when the caller disconnects, and also just before the caller gets any
+   * result, including a timeout.
    */
   <T> CompletionStage<T> changeWhileAwaited(
       Cancellation ofCaller,

@@ -31,7 +31,7 @@ public final class LocalBackupPart implements Backup.Part {
     /** Blocks until the store contains all previously acknowledged writes. */
     void catchUp();
 
-    /** Fails if data may have been missing since the part was created. */
+    /** Fails if the replica may have lacked data at any time since this backup part was created. */
     default void checkIsComplete() throws IOException {}
   }
 

@@ -18,9 +18,9 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * Finds segments that are listed in a manifest but have no log. A finished segment at the start of
- * a partition may legitimately be missing if its deletion was interrupted, and an archived segment
- * needs no log, nor does one that an operator has declared lost.
+ * Finds segments that are listed in a manifest but have no log. Three kinds may legitimately lack a
+ * log: a finished segment at the start of a partition whose deletion was interrupted, an archived
+ * segment, and a segment that an operator has declared lost.
  */
 public final class MissingSegments implements StoreCheck.Contents {
   private static final String MANIFEST = "manifest|";
@@ -49,7 +49,7 @@ public final class MissingSegments implements StoreCheck.Contents {
     }
   }
 
-  /** See {@link PartitionId#cursorPersistenceId}. */
+  /** A cursor's state before its first event; see {@link PartitionId#cursorPersistenceId}. */
   private static CursorState initialCursor(String id) {
     return CursorState.startingAt(Long.parseLong(id.substring(id.lastIndexOf('|') + 1), 16));
   }

@@ -277,7 +277,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
       }
 
-      /** The record with all components absent, if its constructor allows that. */
+      /** The record with all components absent; null if such a record is not valid. */
       Object absent() {
         Object[] values = Arrays.stream(codecs).map(Codec::absent).toArray();
         if (Arrays.asList(values).contains(null)) {
@@ -337,7 +337,9 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
       }
 
-      /** Accessors and constructors of records declare no exceptions. */
+      /**
+       * The cast is safe, because record accessors and constructors throw no checked exceptions.
+       */
       private static RuntimeException unchecked(Throwable failure) {
         if (failure instanceof Error error) {
           throw error;

@@ -17,14 +17,18 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Selects the segments to compress by following this node's replicas of the manifests. A manifest
- * is in the same Raft group as its segments, whereas the topic may be on other nodes.
+ * Selects the segments to compress by tailing this node's replicas of the partition manifests. It
+ * uses manifests rather than topics, because a manifest is in the same Raft group as its segments,
+ * whereas the topic may be on other nodes.
  */
 public final class SealedSegments implements Compressor.Policy {
   private static final String MANIFEST = "manifest|";
   private static final String SEGMENT = "segment|";
 
-  /** Consumers that keep up finish a segment within this time, and it may then be deleted. */
+  /**
+   * The delay before a sealed segment is compressed. Consumers that keep up finish it within this
+   * time, so it may be deleted instead.
+   */
   private static final Duration DELAY = Duration.ofSeconds(1);
 
   private final EmbeddedStore store;
@@ -53,7 +57,7 @@ public final class SealedSegments implements Compressor.Policy {
     if (!persistenceId.startsWith(SEGMENT)) {
       return List.of();
     }
-    // If the manifest has yet to be read, that will find this segment.
+    // If the manifest has not been read yet, this segment is found when it is.
     Partition partition = partitionOf(persistenceId);
     long number = Long.parseLong(persistenceId.substring(persistenceId.lastIndexOf('|') + 1));
     return partition != null && partition.isSealed(number) ? List.of(persistenceId) : List.of();
@@ -94,7 +98,10 @@ public final class SealedSegments implements Compressor.Policy {
       return number < 0 ? compacted.contains(number) : number < open;
     }
 
-    /** Returns the numbers of the segments to look at, oldest first. */
+    /**
+     * Reads new manifest events, and returns the numbers of the newly sealed segments, oldest
+     * first. If compression has just been enabled, returns all sealed segments.
+     */
     List<Long> follow() throws IOException {
       boolean wasUncompressed = isUncompressed;
       List<Long> sealed = read();

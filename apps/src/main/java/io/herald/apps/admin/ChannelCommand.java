@@ -36,7 +36,7 @@ public final class ChannelCommand extends CommandGroup {
 
   private final PrintStream out;
   private final Confirmation confirmation;
-  private boolean isBeforeOldest; // a command may send its position several times
+  private boolean isBeforeOldest; // prints the warning only once per command
 
   public ChannelCommand(PrintStream out, Confirmation confirmation) {
     this.out = out;
@@ -148,7 +148,9 @@ public final class ChannelCommand extends CommandGroup {
     return lines;
   }
 
-  /** Sends a request with a position. A time before the oldest message means that message. */
+  /**
+   * Sends a request with a position. A time before the oldest message selects the oldest message.
+   */
   private NodeResponses position(NodeOptions node, RequestTarget target, String name, String place)
       throws NodeException {
     try {
@@ -398,7 +400,10 @@ public final class ChannelCommand extends CommandGroup {
               Instant.ofEpochSecond(client.path("connect_ts").asLong()), Instant.now()));
     }
 
-    /** With a shared store, each node that has a partition reports its share of a connection. */
+    /**
+     * Adds up a connection's rows; with a shared store, each partition leader reports only its
+     * part.
+     */
     ClientRow plus(ClientRow other) {
       return new ClientRow(
           client,
@@ -412,7 +417,7 @@ public final class ChannelCommand extends CommandGroup {
     }
   }
 
-  /** A channel and its clients; {@code parts} holds the channel's statistics for each node. */
+  /** Formats a channel and its clients; {@code parts} contains the channel's statistics by node. */
   private static List<String> lines(JsonNode sum, Map<String, JsonNode> parts) {
     List<ChannelRow> rows = new ArrayList<>();
     rows.add(ChannelRow.of(sum.path("channel_name").asText(), sum));

@@ -21,7 +21,10 @@ import picocli.CommandLine.Parameters;
 public final class ClusterCommand extends CommandGroup {
   private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** A removal that is blocked for this many polls in a row is not just waiting for an election. */
+  /**
+   * The command fails once a removal has been blocked for this many consecutive polls, which is
+   * longer than an election takes.
+   */
   private static final int BLOCKED_POLLS_MAX = 15;
 
   private final PrintStream out;
@@ -56,7 +59,10 @@ public final class ClusterCommand extends CommandGroup {
     return problems.isEmpty() ? 0 : NodeException.PROBLEMS;
   }
 
-  /** A node that is starting or has lost its store may list a cluster that looks healthy. */
+  /**
+   * Reports why the contacted node is not ready, if so. A node that is starting or has lost its
+   * store may still describe the cluster as healthy.
+   */
   private static List<String> unreadiness(NodeClient client, ClusterResponse cluster)
       throws NodeException {
     try {
@@ -97,7 +103,8 @@ public final class ClusterCommand extends CommandGroup {
       }
       return;
     }
-    // All are marked first, so that no replica moves to a node that leaves next.
+    // Request all removals before waiting, so that no replica moves to a node that is
+    // about to be removed too.
     Map<String, RemovalProgress> all = new LinkedHashMap<>();
     for (String node : nodes) {
       try {
@@ -165,7 +172,10 @@ public final class ClusterCommand extends CommandGroup {
         : "%s is unreachable. Rebuilding %s from other nodes.".formatted(node, replicas);
   }
 
-  /** Only reads, so that it neither undoes a cancellation nor removes a node's successor. */
+  /**
+   * Reads the removal's progress. Repeating the removal request instead could undo a cancellation
+   * or remove a replacement node at the same address.
+   */
   private static RemovalProgress poll(NodeClient client, RemovalProgress last)
       throws NodeException {
     if (last.disk().isEmpty()) {

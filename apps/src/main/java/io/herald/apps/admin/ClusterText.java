@@ -37,7 +37,7 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
 
   private record ReplicaRow(int group, String replica, String state) {}
 
-  /** Problems come last, where they stay on the screen. */
+  /** The output lines. Problems come last, so that they do not scroll off the screen. */
   List<String> lines() {
     List<String> lines = new ArrayList<>(List.of("cluster " + cluster.cluster()));
     TextTable members =
@@ -117,7 +117,10 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
             .collect(Collectors.joining(", ")));
   }
 
-  /** A replica shows the status of its node, unless that node runs without it. */
+  /**
+   * The suffix for an offline replica: its node's status if the node is unreachable, otherwise
+   * "offline". Empty for an online replica.
+   */
   private String absence(ClusterLayout.Replica replica) {
     Optional<MemberResponse> down = cluster.member(replica.address()).filter(it -> !it.reachable());
     return replica.online() ? "" : " (" + down.map(MemberResponse::status).orElse("offline") + ")";

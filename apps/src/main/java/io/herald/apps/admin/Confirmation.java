@@ -33,8 +33,8 @@ public final class Confirmation {
   }
 
   /**
-   * Returns if an action such as {@code delete} is confirmed. Throws a ParameterException if there
-   * is no terminal, and a NodeException if something else is typed.
+   * Requires confirmation of an action such as {@code delete}. Throws a ParameterException if there
+   * is no terminal, and a NodeException if the user does not type the subject's name.
    *
    * @param warning says how many unfinished messages the action would discard; empty if unknown
    */
@@ -55,7 +55,7 @@ public final class Confirmation {
     }
   }
 
-  /** Like the other method, for an action that discards all unfinished messages of its subject. */
+  /** Requires confirmation of an action that discards all unfinished messages of its subject. */
   void demand(CommandSpec spec, boolean given, String action, Subject subject, NodeOptions node)
       throws NodeException {
     long unfinished;

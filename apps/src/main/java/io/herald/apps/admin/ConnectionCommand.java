@@ -63,7 +63,7 @@ public final class ConnectionCommand extends CommandGroup {
       @Mixin NodeOptions node,
       @Parameters(paramLabel = "ID", description = "The connection ID, 16 hex digits.") String id)
       throws NodeException {
-    // Only one node has it, so it does not matter whether the others have responded.
+    // Only one node has the connection, so missing responses from others do not matter.
     Connection closed =
         node.change(RequestTarget.of("/connection/close").with("id", id))
             .read(Connection.class)

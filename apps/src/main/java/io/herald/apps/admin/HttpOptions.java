@@ -27,7 +27,7 @@ class HttpOptions {
     return server;
   }
 
-  /** A client for requests that involve only this node. */
+  /** The HTTP client for the node that the options name; created on first use. */
   final NodeClient client() {
     if (client == null) {
       try {
@@ -53,7 +53,7 @@ class HttpOptions {
         : KeyMaterial.context(certificate.get(), server.key().orElseThrow(), trust);
   }
 
-  /** Rejects the command line with this message unless the condition holds. */
+  /** Rejects the command line with this message unless the condition is true. */
   final void require(boolean condition, String problem) {
     if (!condition) {
       throw new ParameterException(spec.commandLine(), problem);

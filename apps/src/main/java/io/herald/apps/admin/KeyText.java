@@ -15,7 +15,7 @@ import java.util.List;
 final class KeyText {
   private KeyText() {}
 
-  /** The totals in a channel's entry in {@code /stats}. */
+  /** Reads the key totals from a channel's entry in {@code /stats}. */
   static ChannelKeys totals(Subject channel, JsonNode stats) {
     return new ChannelKeys(
         new TopicName(channel.topic()),
@@ -40,7 +40,9 @@ final class KeyText {
                 TextTable.count(keys.waitingForKey(), "message"));
   }
 
-  /** The totals, and what to do about blocked keys or the limit. */
+  /**
+   * The totals, followed by advice if keys are blocked or too many messages wait for their keys.
+   */
   private static List<String> summary(ChannelKeys keys) {
     List<String> sentences = new ArrayList<>(List.of(order(keys)));
     Subject channel = new Subject(keys.topic().value(), keys.channel().value());
@@ -72,7 +74,7 @@ final class KeyText {
     return orderBy.equals(OrderBy.PARTITION.toString());
   }
 
-  /** Prints the response of {@code GET /channel/keys}. */
+  /** Formats the response of {@code GET /channel/keys}. */
   static List<String> lines(ChannelKeys keys) {
     if (keys.orderBy().isEmpty()) {
       return List.of(
@@ -92,7 +94,7 @@ final class KeyText {
     return lines;
   }
 
-  /** Prints the response of {@code POST /channel/unblock}. */
+  /** Formats the response of {@code POST /channel/unblock}. */
   static List<String> lines(Unblocked done) {
     String channel = done.topic() + "/" + done.channel();
     String verb = done.action().equals("retry") ? "retrying " : "dead-lettered ";

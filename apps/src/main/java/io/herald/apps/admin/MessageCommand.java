@@ -24,7 +24,7 @@ public final class MessageCommand extends CommandGroup {
       throws NodeException {
     Subject subject = channel.subject();
     NodeResponses done = node.change(subject.at("/channel/cancel").with("id", id));
-    node.print( // only one node has it
+    node.print( // only one node has the message
         out,
         done.byNode().values().iterator().next(),
         List.of("cancelled message %s in %s/%s".formatted(id, subject.topic(), subject.channel())));

@@ -42,23 +42,26 @@ final class NodeClient {
   private static final Duration STREAM_TIMEOUT = Duration.ofMinutes(5);
 
   /**
-   * The JDK's message for 127.0.0.1 in an IPv6-only container; there is no specific exception
-   * class.
+   * The JDK's error message for a connection to 127.0.0.1 in an IPv6-only container. It is matched
+   * as text, because there is no specific exception class.
    */
   private static final String NO_NETWORK = "Network is unreachable";
 
-  /** The request went to all nodes, and some did not respond. */
+  /** The HTTP status of a cluster-wide request to which some nodes did not respond. */
   private static final int MULTI_STATUS = 207;
 
   private static final String MAY_BE_STORED =
       "messages without a printed ID may also be stored; --idempotency-key makes retries safe";
 
-  /** How long a publish is retried; a failover takes less. */
+  /** How long a publish is retried; longer than a failover takes. */
   private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(30);
 
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
 
-  /** A publish is retried at least this often, because the topic's limit may have been raised. */
+  /**
+   * The longest wait before retrying a rate-limited publish, because the topic's limit may have
+   * been raised meanwhile.
+   */
   private static final long LIMIT_RETRY_SECONDS_MAX = 5;
 
   static {
@@ -88,7 +91,7 @@ final class NodeClient {
     return nodes.get(current).url();
   }
 
-  /** Says that the server does not speak Herald's HTTP API. */
+  /** The error message for a server that does not implement Herald's HTTP API. */
   String notHerald() {
     return node() + " is not the HTTP API of a Herald node" + Rejection.portHint(node());
   }
@@ -144,15 +147,15 @@ final class NodeClient {
   record Published(long id, boolean isDuplicate) {}
 
   /**
-   * Publishes, and retries for {@link #RETRY_TIMEOUT} as long as that cannot store the messages
-   * twice. Fails immediately if no node has ever been reachable. Waits for the topic's publish
-   * limit for as long as that takes.
+   * Publishes, and retries for up to {@link #RETRY_TIMEOUT} as long as a retry cannot store the
+   * messages twice. Fails immediately if no node has ever been reachable. A rate-limited publish is
+   * retried indefinitely.
    *
    * @param hasKey whether the target has an idempotency key
    */
   Published publish(RequestTarget target, byte[] body, boolean hasKey) throws NodeException {
     long started = System.nanoTime();
-    NodeException inDoubt = null; // a later rejection must not hide it
+    NodeException inDoubt = null; // an unknown outcome; reported even after a rejection
     while (true) {
       try {
         return attemptPublish(target, body);
@@ -176,7 +179,7 @@ final class NodeClient {
               ? failure
               : NodeException.of(List.of(inDoubt, failure, new NodeException(MAY_BE_STORED)));
         }
-        if (inDoubt == null) { // otherwise stay, because independent nodes do not share keys
+        if (inDoubt == null) { // otherwise keep the node: independent nodes share no keys
           current = (current + 1) % nodes.size();
         }
         LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
@@ -246,7 +249,7 @@ final class NodeClient {
       NodeException refusal =
           Rejection.of(node(), target, status, answer(request.getErrorStream()))
               .retryAfter(request.getHeaderFieldLong("Retry-After", 0));
-      String stored = request.getHeaderField("Herald-Published"); // of a very large batch
+      String stored = request.getHeaderField("Herald-Published"); // count, if partly stored
       throw stored == null
           ? refusal
           : new NodeException(refusal.getMessage() + " (it stored " + stored + " of this batch)");
@@ -254,7 +257,9 @@ final class NodeClient {
     return request;
   }
 
-  /** Tries the nodes in turn. A change has not been sent yet, so this cannot repeat it. */
+  /**
+   * Tries the nodes in turn. This cannot apply a change twice, because no POST has been sent yet.
+   */
   private HttpURLConnection connect(RequestTarget target, String method, Duration timeout)
       throws IOException {
     for (int tried = 1; ; tried++) {
@@ -285,7 +290,7 @@ final class NodeClient {
     }
     request.connect();
     hasConnected = true;
-    if (method.equals("GET")) { // the connection may be a reused one to a node that has died
+    if (method.equals("GET")) { // detects a pooled connection to a node that has died
       var unused = request.getResponseCode();
     }
     return request;

@@ -15,9 +15,9 @@ public final class NodeException extends Exception {
   private static final long serialVersionUID = 1L;
 
   private final int exitCode;
-  private int status; // of the response; 0 if there was none
+  private int status; // the HTTP status; 0 if there was no response
   private String code = "";
-  private long retryAfterSeconds; // 0 = the response did not say
+  private long retryAfterSeconds; // 0 if the response had no Retry-After header
 
   NodeException(String problem) {
     this(problem, null);
@@ -64,7 +64,7 @@ public final class NodeException extends Exception {
     return code.matches("(TOPIC|CHANNEL)_NOT_FOUND");
   }
 
-  /** Whether a node that did not respond may have what the others do not have. */
+  /** Whether the requested item was not found, but may be on a node that did not respond. */
   boolean isOnSilentNode() {
     return code.equals("NODE_UNAVAILABLE");
   }

@@ -62,7 +62,8 @@ final class NodeOptions extends HttpOptions {
   }
 
   /**
-   * Prints a list, then fails if it is incomplete. Only a complete list is called empty.
+   * Prints a list, then fails if it is incomplete. Text such as "no topics" is printed only if the
+   * empty list is complete.
    *
    * @param name what it lists, such as {@code topics}
    */
@@ -121,7 +122,10 @@ final class NodeOptions extends HttpOptions {
     report(out, subject, change(subject.to("empty")), "emptied", state);
   }
 
-  /** Deletes a topic or channel. Nodes accept a repeated deletion, so this checks beforehand. */
+  /**
+   * Deletes a topic or channel. Deleting a missing one succeeds on the nodes, so this first checks
+   * that it exists.
+   */
   void delete(PrintStream out, Subject subject) throws NodeException {
     boolean existed;
     try {

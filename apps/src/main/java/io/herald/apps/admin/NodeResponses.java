@@ -44,7 +44,7 @@ final class NodeResponses {
   /** Adds the node's name to each object that describes a partition or a client. */
   private static JsonNode marked(JsonNode answer, String node) {
     if (answer instanceof ObjectNode fields
-        && !fields.hasNonNull("node") // a replica mismatch may be on another node
+        && !fields.hasNonNull("node") // a replica mismatch already names its node
         && (fields.has("partition") || fields.has("client_id"))) {
       fields.put("node", node);
     }
@@ -97,7 +97,7 @@ final class NodeResponses {
     return nodesByProblem.isEmpty();
   }
 
-  /** Why the result is incomplete, with the nodes; one entry for each distinct reason. */
+  /** Why the result is incomplete: one entry per distinct reason, with the affected nodes. */
   List<String> problems() {
     return problems(Map.of());
   }

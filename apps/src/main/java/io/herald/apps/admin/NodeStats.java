@@ -48,7 +48,7 @@ final class NodeStats {
    */
   ObjectNode sum() {
     ObjectNode sum = parts.values().iterator().next().deepCopy();
-    sum.remove("backlog"); // describes one node
+    sum.remove("backlog"); // applies to a single node and cannot be summed
     parts.values().stream().skip(1).forEach(part -> add(sum, part));
     return sum;
   }

@@ -37,10 +37,10 @@ public final class PublishCommand implements Callable<Integer> {
   private static final int READ_BYTES = 64 << 10;
   private static final int BATCH_BYTES = 512 << 10;
 
-  /** The most input to hold in memory. It is larger than any node accepts by default. */
+  /** The maximum size of a buffered message. It is larger than any node accepts by default. */
   private static final int HELD_BYTES_MAX = 32 << 20;
 
-  /** The most input to hold as separate lines: the limit of an atomic publish. */
+  /** The maximum total size of the lines in an atomic publish, which are all buffered. */
   private static final int ATOMIC_BYTES_MAX = 5 << 20;
 
   private final InputStream in;
@@ -106,7 +106,7 @@ public final class PublishCommand implements Callable<Integer> {
   @Mixin private HttpOptions node;
 
   private final List<byte[]> lines = new ArrayList<>();
-  private int linesBytes; // as a request body
+  private int linesBytes; // the size of the lines in a request body
   private long published;
 
   public PublishCommand(InputStream in, PrintStream out) {
@@ -198,7 +198,10 @@ public final class PublishCommand implements Callable<Integer> {
 
   private record Printed(@JsonInclude(NON_EMPTY) String id, boolean isDuplicate) {}
 
-  /** The IDs of a batch are consecutive. The size of a duplicate's original is unknown. */
+  /**
+   * Prints a batch's IDs, which are consecutive. For a duplicate, prints only the first ID, because
+   * the size of the original batch is unknown.
+   */
   private void print(NodeClient.Published first, int count) {
     published += count;
     StringBuilder text = new StringBuilder();

@@ -51,8 +51,8 @@ public final class RedriveCommand implements Callable<Integer> {
   }
 
   /**
-   * Repeats the request until no dead letters are left, one node at a time. It redrives no more
-   * than were there at the start, or it would never end if the messages keep failing.
+   * Repeats the request until no dead letters are left, one node at a time. Redrives at most as
+   * many as existed at the start; otherwise, messages that keep failing would make it run forever.
    */
   @Override
   public Integer call() throws NodeException {
@@ -122,7 +122,8 @@ public final class RedriveCommand implements Callable<Integer> {
   }
 
   /**
-   * Counts again, because a redrive that reaches its limit does not read the other dead letters.
+   * Prints how many dead letters remain. This needs a new count, because a redrive that reaches its
+   * limit does not read the remaining ones.
    */
   private void printRemaining(NodeResponses holders, TopicName letters, boolean isAtLimit)
       throws NodeException {

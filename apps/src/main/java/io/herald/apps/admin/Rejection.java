@@ -48,8 +48,8 @@ final class Rejection {
   }
 
   /**
-   * Points to the port that {@code --server} needs. A node's ports usually keep their last two
-   * digits, because {@code --port-offset} moves them by hundreds.
+   * Suggests the port that {@code --server} needs. The last two digits identify a port's role,
+   * because {@code --port-offset} is usually a multiple of 100.
    */
   static String portHint(HostPort given) {
     int hundreds = given.port() / 100 * 100;

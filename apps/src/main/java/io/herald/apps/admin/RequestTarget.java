@@ -51,7 +51,7 @@ record RequestTarget(String text) {
       ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault());
       return with(name, TimeText.parse(place.replaceFirst("^timestamp:", ""), now).toString());
     } catch (IllegalArgumentException otherPlace) {
-      return with(name, place); // the node validates it
+      return with(name, place); // not a time; the node validates it
     }
   }
 

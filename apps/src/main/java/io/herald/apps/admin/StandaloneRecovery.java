@@ -25,10 +25,10 @@ import java.util.Map;
 
 /**
  * Converts the replicas of a stopped node into an embedded store. The Raft logs are removed last,
- * so no node can start after an interruption, and the conversion can be repeated.
+ * so after an interruption no node can start on the directory, and the conversion can be repeated.
  */
 public final class StandaloneRecovery {
-  /** The subdirectory of the data directory that holds the Raft logs. */
+  /** The subdirectory of the data directory that contains the Raft logs. */
   public static final String RAFT_DIRECTORY = "raft";
 
   private static final Map<String, String> CONFIG =
@@ -116,7 +116,10 @@ public final class StandaloneRecovery {
                 TextTable.count(outcome.changes(), "change")));
   }
 
-  /** The node may have inherited them, and would delete its history without them. */
+  /**
+   * Prints the cluster-wide settings as flags. The node may have inherited these settings from the
+   * cluster, and without them it could delete messages that it has retained so far.
+   */
   private void printSettings() throws IOException {
     Path file = dataPath.resolve(DataSettings.FILE);
     if (FileStatus.exists(file)) {

@@ -105,7 +105,7 @@ public final class StatusCommand implements Callable<Integer> {
     return status.warnings().isEmpty() ? 0 : NodeException.PROBLEMS;
   }
 
-  /** Empty for an nsqd, and for a token that is limited to some topics. */
+  /** The cluster's description; empty for an nsqd, or if the token is limited to some topics. */
   private Optional<ClusterResponse> cluster() throws NodeException {
     NodeClient client = node.client();
     try {
@@ -242,7 +242,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
   }
 
-  /** The total size, and the topics that take most of it. */
+  /** The "On disk" row: the total size and the largest topics. */
   private static List<String> size(Status status, Traffic traffic) {
     boolean isKnown = traffic.hasDiskSizes();
     ToLongFunction<Topic> bytes = isKnown ? Topic::diskBytes : Topic::bytes;

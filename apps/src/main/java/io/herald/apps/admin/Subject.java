@@ -50,7 +50,9 @@ record Subject(String topic, String channel) {
           });
     }
 
-    /** Splits TOPIC/CHANNEL. The value of an option, such as a path, may have a slash too. */
+    /**
+     * Splits TOPIC/CHANNEL in two. Skips option values, because a path may also contain a slash.
+     */
     private static void splitFirstArgument(List<String> reversed, CommandSpec spec) {
       int at = reversed.size() - 1;
       while (at >= 0 && reversed.get(at).startsWith("-")) {
@@ -124,7 +126,7 @@ record Subject(String topic, String channel) {
             isOne ? List.of() : nodes));
   }
 
-  /** Says that the topic or channel does not exist. */
+  /** The error message for a topic or channel that does not exist. */
   String missing() {
     return "topic "
         + topic

@@ -29,7 +29,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code herald tail}: prints a topic's messages, and consumes them only from a named channel. */
+/**
+ * {@code herald tail}: prints a topic's messages. It consumes them only if the user names a
+ * channel.
+ */
 @Command(
     name = "tail",
     description = {
@@ -79,7 +82,6 @@ public final class TailCommand implements Callable<Integer> {
   private String warned = "";
   private volatile String denial; // null unless a node has denied the subscription
 
-  /** Prints messages to {@code out} and notices to {@code err}. */
   public TailCommand(PrintStream out, PrintStream err) {
     this.out = out;
     this.err = err;
@@ -156,9 +158,9 @@ public final class TailCommand implements Callable<Integer> {
   }
 
   private void consume(Subject subject) throws NodeException, InterruptedException {
-    // The consumer would retry forever if the address or the token were wrong.
+    // Check the address and the token first, because the consumer would retry forever.
     var unused = node.client().get(RequestTarget.of("/nodes"));
-    try { // or if the token had no access to the topic
+    try { // likewise, check that the token has access to the topic
       unused = node.client().get(RequestTarget.of("/lookup").with("topic", subject.topic()));
     } catch (NodeException failure) {
       if (failure.isPermanent()) {
@@ -189,7 +191,7 @@ public final class TailCommand implements Callable<Integer> {
     }
   }
 
-  /** A service waits for access to be granted, but a command should fail. */
+  /** Stops the command if access is denied. The client library would retry until it is granted. */
   private final class StopWhenDenied implements ClientListener {
     @Override
     public void disconnected(String address, IOException reason) {

@@ -27,11 +27,12 @@ public final class TextTable {
   static final int WIDTH = 80;
 
   /**
-   * A longer cell may push the rest of its row to the next line, instead of widening its column.
+   * A cell longer than this may push the rest of its row to the next line instead of widening its
+   * column.
    */
   private static final int LONG_CELL = 24;
 
-  /** The narrowest column in which a text is wrapped; otherwise it moves below its row. */
+  /** The minimum column width for wrapping text; in a narrower column, text moves below its row. */
   private static final int WRAPPED_MIN = 40;
 
   private static final int PREVIEW_MAX = 150;
@@ -39,7 +40,9 @@ public final class TextTable {
   private static final String NOTHING = "-";
   private static final String NODE = "NODE";
 
-  /** A body that does not fit moves below its row, never to a second table. */
+  /**
+   * The message body column. A body that does not fit moves below its row, not to a second table.
+   */
   private static final String BODY = "BODY";
 
   private final List<Map<String, String>> rows;
@@ -53,7 +56,9 @@ public final class TextTable {
     return number + " " + thing + (number == 1 ? "" : "s");
   }
 
-  /** The part of a body around its match, or else its start. */
+  /**
+   * The part of a message body around the search match, or the start of the body if there is none.
+   */
   static String preview(MessageResponse message) {
     return message
         .match()
@@ -196,7 +201,7 @@ public final class TextTable {
 
   /**
    * Aligns rows that have the same number of cells. Columns that do not fit continue in a second
-   * table, which repeats the first column, and the node and partition if they follow it.
+   * table. That table repeats the first column, along with NODE and PARTITION if they come next.
    */
   public static List<String> lines(List<List<String>> rows) {
     int[] widths = widths(rows);
@@ -222,7 +227,7 @@ public final class TextTable {
     return lines;
   }
 
-  /** The widths of the columns, disregarding as few of the long cells as possible. */
+  /** The column widths. To fit the line, they ignore long cells, but as few as possible. */
   private static int[] widths(List<List<String>> rows) {
     int last = rows.get(0).size() - 1;
     int[] widths = new int[last + 1];

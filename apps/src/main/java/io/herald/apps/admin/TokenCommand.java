@@ -55,7 +55,7 @@ public final class TokenCommand implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "NAME",
-      arity = "0..1", // a subcommand takes its place
+      arity = "0..1", // absent when a subcommand is given
       description = "Name of the caller; appears in the audit log and in statistics.")
   private String name;
 
@@ -190,11 +190,11 @@ public final class TokenCommand implements Callable<Integer> {
   private static void edit(Path file, Consumer<List<String>> change, OpenOption... options)
       throws IOException {
     try (FileChannel channel = FileChannel.open(file, options)) {
-      var unused = channel.lock(); // until the channel is closed
+      var unused = channel.lock(); // released when the channel closes
       String text = new String(Channels.newInputStream(channel).readAllBytes(), UTF_8);
       List<String> lines = new ArrayList<>(text.lines().toList());
       change.accept(lines);
-      parse(lines); // the nodes would ignore an invalid file
+      parse(lines); // validates, because nodes would ignore an invalid file
       ByteBuffer content = UTF_8.encode(lines.isEmpty() ? "" : String.join("\n", lines) + "\n");
       while (content.hasRemaining()) {
         channel.write(content, content.position());

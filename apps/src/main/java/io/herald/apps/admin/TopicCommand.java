@@ -111,7 +111,7 @@ public final class TopicCommand extends CommandGroup {
             .with("ordered", ordered ? "true" : null);
     int before = partitions(node.client(), subject);
     node.client().change(target);
-    // Also checks a new topic, which someone else may have created in the meantime.
+    // Check a new topic too, because another client may have created it meanwhile.
     int actual = before > 0 || partitions == 0 ? before : partitions(node.client(), subject);
     String exists = "already exists with " + TextTable.count(actual, "partition");
     if (partitions > 0 && actual > 0 && actual != partitions) {
@@ -379,7 +379,7 @@ public final class TopicCommand extends CommandGroup {
   }
 
   /**
-   * Prints the response of {@code GET /topic/describe}: the topic, its partitions, its channels.
+   * Formats the response of {@code GET /topic/describe}: the topic, its partitions and channels.
    */
   private static List<String> lines(TopicDescription topic) {
     AppliedSettings settings = topic.settings();
@@ -449,7 +449,7 @@ public final class TopicCommand extends CommandGroup {
                     : " and " + Human.size(topic.archivedBytes()) + " in the archive"));
   }
 
-  /** The number of partitions in a topic's description, without the overflow. */
+  /** The number of partitions in a topic's description, excluding the overflow partition. */
   private static int partitions(JsonNode described) {
     int count = 0;
     for (JsonNode row : described.path("partitions")) {
@@ -479,7 +479,7 @@ public final class TopicCommand extends CommandGroup {
                         TextTable.count(count, "low-priority message")));
   }
 
-  /** What each channel is ordered by, and the limits of that order. */
+  /** Sentences that say what each channel is ordered by, and where that ordering does not apply. */
   private static List<String> order(TopicDescription topic) {
     List<String> sentences = new ArrayList<>();
     for (ChannelLag sum : topic.channels()) {

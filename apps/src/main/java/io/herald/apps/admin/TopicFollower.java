@@ -20,7 +20,7 @@ import java.util.function.Predicate;
  * instead of {@code /message/read}, whose frames cannot be forwarded to an independent node.
  */
 final class TopicFollower {
-  /** The number of messages to buffer for all partitions together, and the most in one request. */
+  /** The most messages to buffer across all partitions, and also to fetch in one request. */
   private static final int BUFFERED_MAX = 1000;
 
   private final NodeOptions node;
@@ -30,7 +30,7 @@ final class TopicFollower {
 
   private record PartitionName(String node, int index) {}
 
-  /** The messages from {@code next} to {@code end} have not been requested yet. */
+  /** A partition's read position; offsets from {@code next} to {@code end} are not yet fetched. */
   private static final class Cursor {
     private final Deque<MessageResponse> buffered = new ArrayDeque<>();
     private long next;
@@ -90,9 +90,10 @@ final class TopicFollower {
 
   /**
    * Passes the messages that have been stored since the last call to a visitor, oldest first, until
-   * it returns false. After a failure, the next call continues without gaps or duplicates.
+   * the visitor returns false. After a failure, the next call continues without gaps or duplicates.
    *
-   * @throws NodeException also if some nodes did not respond, after visiting the others' messages
+   * @throws NodeException if a request fails, or if some nodes did not respond; the messages of the
+   *     responding nodes are visited first
    */
   void poll(Predicate<MessageResponse> visitor) throws NodeException {
     NodeResponses described = describe();
@@ -118,8 +119,9 @@ final class TopicFollower {
   }
 
   /**
-   * With a shared store, the contacted node reports all partitions as its own, so they get new
-   * names when the client fails over to another node.
+   * Takes over the cursor that this partition had under another node's name. With a shared store,
+   * the contacted node reports all partitions as its own, so their names change when the client
+   * fails over to another node.
    */
   private Optional<Cursor> moved(PartitionName name, NodeResponses described) {
     return cursors.keySet().stream()

@@ -46,7 +46,7 @@ public final class TraceCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     RequestTarget target = Subject.topic(spec, topic).at("/message/trace").with("id", id);
     NodeResponses found = node.ask(target);
-    node.print( // the IDs of independent nodes start at different times, so only one node has it
+    node.print( // only one node has the ID, because independent nodes' IDs start apart
         out, found, Trace.class, (trace, same) -> trace, TraceCommand::lines);
     return 0;
   }
@@ -118,7 +118,7 @@ public final class TraceCommand implements Callable<Integer> {
         : isRedriven ? "a redrive" : trace.message().publishedBy();
   }
 
-  /** Sentences about failures and outcomes, and the commands that follow the message further. */
+  /** Sentences about failures and outcomes, with commands that trace the message's other copies. */
   private static List<String> notes(Trace trace) {
     List<String> notes = new ArrayList<>();
     TracedDeadLetter own = trace.deadLetter();

@@ -17,11 +17,11 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.Option;
 
 /**
- * The depths, consumers and rates of topics and channels, summed over all nodes. A rate is the
- * difference between two readings of {@code /stats}; it is NaN after only one.
+ * The depths, consumers and rates of topics and channels, summed over all nodes. A rate is computed
+ * from two readings of {@code /stats}, so it is NaN after the first reading.
  */
 final class Traffic {
-  /** The option of commands that print rates once. */
+  /** The {@code --interval} option of commands that print rates once. */
   static final class Interval {
     @Option(
         names = "--interval",
@@ -99,7 +99,7 @@ final class Traffic {
       return byNode.values().stream().anyMatch(part -> part.path(field).asBoolean());
     }
 
-    /** Independent nodes can have different settings; then all are listed. */
+    /** What the channel is ordered by. If independent nodes differ, all their values are listed. */
     String orderBy() {
       String all =
           byNode.values().stream()
@@ -109,7 +109,10 @@ final class Traffic {
       return all.equals("none") ? "" : all;
     }
 
-    /** With a shared store, a consumer is listed by each node that has one of its partitions. */
+    /**
+     * Counts distinct consumers. With a shared store, every node that leads one of the topic's
+     * partitions lists the same consumer.
+     */
     long consumers() {
       Set<String> connections = new HashSet<>();
       for (JsonNode part : byNode.values()) {
@@ -206,7 +209,10 @@ final class Traffic {
             now.isAnywhere("ordered")));
   }
 
-  /** Compares each node only with itself, so that a node that returns is not counted as a burst. */
+  /**
+   * How much a counter has grown. Only nodes that are in both readings count, so that a node that
+   * comes back does not look like a burst of traffic.
+   */
   private static long increase(Parts then, Parts now, String field) {
     long sum = 0;
     for (Map.Entry<String, JsonNode> each : now.byNode().entrySet()) {
@@ -253,7 +259,10 @@ final class Traffic {
     }
   }
 
-  /** Whether the subject is in this state on every node that has it; false if none has it. */
+  /**
+   * Whether the subject's paused state equals {@code paused} on every node that has the subject;
+   * false if no node has it.
+   */
   boolean isPausedEverywhere(Subject subject, boolean paused) {
     List<Parts> parts =
         subject.channel().isEmpty()
@@ -264,7 +273,9 @@ final class Traffic {
             .allMatch(part -> part.path("paused").asBoolean() == paused);
   }
 
-  /** The number of unfinished messages of the subject that was read. */
+  /**
+   * The number of unfinished messages; {@code subject} must be what these statistics were read for.
+   */
   long unfinished(Subject subject) {
     return total(channels, each -> each.inFlight() + each.deferred())
         + (subject.channel().isEmpty()

@@ -91,7 +91,6 @@ public final class VerifyCommand implements Callable<Integer> {
               + " half of one CPU and half of the disk's time.")
   private boolean replicas;
 
-  /** Prints findings to {@code out} and errors to {@code err}. */
   public VerifyCommand(PrintStream out, PrintStream err) {
     this.out = out;
     this.err = err;
@@ -238,7 +237,7 @@ public final class VerifyCommand implements Callable<Integer> {
   private record Shown(
       String channel, String node, int partition, @JsonUnwrapped Map<String, Long> counts) {}
 
-  /** The counts, without the rare ones that are zero in every row. */
+  /** The table of message counts. A rarely used column is omitted if it is zero in every row. */
   private static TextTable table(List<CountsRow> rows) {
     List<Shown> shown = new ArrayList<>();
     for (CountsRow row : rows) {

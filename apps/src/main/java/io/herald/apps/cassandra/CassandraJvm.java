@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /** The command line of a Cassandra server, which runs on its own Java and class path. */
 public final class CassandraJvm {
-  /** The system property with which tests name the directory of the jars. */
+  /** The system property that tests set to the directory of the Cassandra jars. */
   private static final String LIBRARY_PROPERTY = "herald.cassandra.lib";
 
   private static final String MAIN = "org.apache.cassandra.service.CassandraDaemon";
@@ -70,8 +70,8 @@ public final class CassandraJvm {
             "-Dlogback.configurationFile=" + files.logback().toUri(),
             "-Dcassandra.storagedir=" + options.dataPath(),
             "-Dcassandra-foreground=yes",
-            // Do not wait for other servers, and do not measure the row overhead, which takes a
-            // second.
+            // Start faster: do not wait for other servers, and do not measure the row
+            // overhead, which takes a second.
             "-Dcassandra.skip_wait_for_gossip_to_settle=0",
             "-Dcassandra.ring_delay_ms=1000",
             "-Dcassandra.shutdown_announce_in_ms=0",
@@ -165,7 +165,10 @@ public final class CassandraJvm {
         </configuration>
         """;
 
-    /** The YAML file is written first, and says who wrote it. A crash may leave it empty. */
+    /**
+     * Fails if the configuration files were not written by Herald. Herald writes the YAML file
+     * first, with an identifying first line; a crash may leave that file empty.
+     */
     private static void checkOwn(Path yaml, Path logback) throws IOException {
       boolean isOwn =
           FileStatus.exists(yaml)

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Restricts the server on Linux, by prefixing its command line. Cassandra locks all its memory if
- * it is allowed to, which doubles its footprint, so the privilege is dropped; and the server is
- * killed when its parent dies.
+ * Restricts the Cassandra server on Linux by prefixing its command line. The prefix drops the
+ * privilege to lock memory, because Cassandra would lock all of it and double its footprint. It
+ * also has the server killed when its parent dies.
  */
 public final class Confinement {
   private static final List<String> NO_MEMORY_LOCK =

@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 
 /**
  * Reads one of nsqd's disk queues, from its read position to the end of its last file. The write
- * position only reveals missing data, because it is stale after a crash. Not thread-safe.
+ * position is stale after a crash, so it is used only to detect missing data. Not thread-safe.
  *
  * <pre>
  *   NAME.diskqueue.meta.dat    three lines: DEPTH, READ_FILE,READ_OFFSET and WRITE_FILE,WRITE_OFFSET
@@ -32,8 +32,8 @@ import java.util.regex.Pattern;
  *   └──────┴────────────────┴──────────┴────────┴────────
  * </pre>
  *
- * <p>Records have no checksum or marker. After an invalid one, reading therefore continues with the
- * next file, as it does in nsqd.
+ * <p>Records have no checksum or marker. After an invalid record, reading therefore continues with
+ * the next file, as it does in nsqd.
  */
 final class DiskQueue implements Closeable {
   private static final int HEADER_BYTES = 30;
@@ -42,7 +42,9 @@ final class DiskQueue implements Closeable {
   private static final Pattern META =
       Pattern.compile("-?\\d+\n(\\d{1,18}),(\\d{1,18})\n(\\d{1,18}),(\\d{1,18})\n");
 
-  /** Identifies a record. A queue that was deleted reuses positions, but never IDs. */
+  /**
+   * Identifies a record. It includes the message ID, because a re-created queue reuses positions.
+   */
   record Mark(long file, long offset, String id) {}
 
   record Message(Mark mark, long timestampNanos, byte[] body) {}
@@ -69,7 +71,10 @@ final class DiskQueue implements Closeable {
     this.warnings = warnings;
   }
 
-  /** Moves behind {@code last} if the queue still has it, and otherwise to the read position. */
+  /**
+   * Positions the reader after the record {@code last} if the queue still contains it, and
+   * otherwise at nsqd's read position.
+   */
   void start(Path meta, Optional<Mark> last) throws IOException {
     if (FileStatus.exists(meta)) { // nsqd removes it when a queue is emptied
       readMeta(meta);
@@ -115,7 +120,8 @@ final class DiskQueue implements Closeable {
   /**
    * The next message, or null at the end.
    *
-   * @throws IOException also for a message that is too large, which must not be skipped
+   * @throws IOException if reading fails, or if a message is too large, because it must not be
+   *     skipped
    */
   Message next() throws IOException {
     while (in != null || openNext()) {
@@ -153,7 +159,9 @@ final class DiskQueue implements Closeable {
     fileBytes = channel.position(at).size();
   }
 
-  /** Reads a header, which is at this offset; empty unless a complete record starts there. */
+  /**
+   * Reads the header at the current offset {@code at}; empty unless a whole record starts there.
+   */
   private Optional<Header> header(long at) throws IOException {
     if (fileBytes - at < HEADER_BYTES) {
       return Optional.empty();

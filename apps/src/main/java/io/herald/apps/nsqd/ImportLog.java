@@ -20,8 +20,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What has been imported: an append-only text file in Herald's data directory. A line is written
- * after the broker has stored what it describes, and a torn last line does not count.
+ * Records what has been imported, in an append-only text file in Herald's data directory. A line is
+ * written after the broker has stored what it describes, and a torn last line is ignored.
  *
  * <pre>
  *   batch QUEUE FILE OFFSET ID FROM TO   the last record of a batch, and the batch's offsets in Herald
@@ -33,8 +33,9 @@ final class ImportLog {
    * The progress of one queue.
    *
    * @param last the last message that was imported
-   * @param paused whether it was paused when an import was last completed; empty if none was
-   * @param offsets of the messages that were imported since then
+   * @param paused whether the queue was paused at the last completed import; empty if there was
+   *     none
+   * @param offsets the offsets in Herald of the messages imported since the last completed import
    */
   record Progress(Optional<Mark> last, Optional<Boolean> paused, OffsetRanges offsets) {
     static final Progress NONE =
@@ -43,7 +44,7 @@ final class ImportLog {
 
   private final Path file;
   private final Map<String, Progress> queues = new HashMap<>();
-  private long bytes; // of the complete lines
+  private long bytes; // the file's length without a torn last line
 
   /** Reads the log of a data directory, which must be locked. */
   ImportLog(Path directory) throws IOException {
@@ -86,7 +87,7 @@ final class ImportLog {
     return queues.getOrDefault(queue.name(), Progress.NONE);
   }
 
-  /** Records that the messages up to {@code last} are stored, the newest in {@code [from, to)}. */
+  /** Records that a batch ending with {@code last} is stored at the offsets {@code [from, to)}. */
   void imported(Queue queue, Mark last, long from, long to) throws IOException {
     String position = last.file() + " " + last.offset() + " " + last.id();
     append("batch " + queue.name() + " " + position + " " + from + " " + to + "\n");

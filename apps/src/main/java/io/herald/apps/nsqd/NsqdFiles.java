@@ -35,8 +35,8 @@ final class NsqdFiles {
    * A topic or channel.
    *
    * @param channel empty for the topic's own queue, whose messages no channel has received yet
-   * @param isListed false if it only has queue files. nsqd delivers those once a client uses the
-   *     name
+   * @param isListed false if the queue has files but is not in {@code nsqd.dat}. nsqd delivers such
+   *     a queue's messages once a client uses its name
    */
   record Queue(TopicName topic, Optional<ChannelName> channel, boolean isPaused, boolean isListed) {
     String name() {
@@ -105,7 +105,7 @@ final class NsqdFiles {
   private void add(String name, boolean isPaused, boolean isListed) {
     String[] parts = name.split(":", 2);
     for (String part : parts) {
-      if (!TopicName.isValid(part) || new TopicName(part).isEphemeral()) { // the same for channels
+      if (!TopicName.isValid(part) || new TopicName(part).isEphemeral()) { // same for channel names
         warnings.accept(
             "not importing nsqd's queue " + name + ": its name is ephemeral or invalid");
         return;
@@ -139,9 +139,9 @@ final class NsqdFiles {
   }
 
   /**
-   * Whether an nsqd is running on the directory, which it locks with flock(2). The JDK uses
-   * fcntl(2) locks, which conflict with those on macOS but not on Linux. Linux has a command
-   * instead.
+   * Whether an nsqd is running on the directory, which nsqd locks with flock(2). The JDK's fcntl(2)
+   * locks detect that lock on macOS but not on Linux, so this runs the {@code flock} command if it
+   * is available.
    */
   boolean isLocked() throws IOException, InterruptedException {
     try {

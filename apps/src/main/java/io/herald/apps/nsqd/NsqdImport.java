@@ -54,21 +54,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Imports whatever nsqd's files contain that the {@link ImportLog} does not list. That one rule
+ * Imports everything in nsqd's files that the {@link ImportLog} does not list yet. This single rule
  * covers the first start, an interrupted import, every later start, and a start after nsqd has run
- * again. It uses only ordinary requests to the broker, so it works with every store (decision 84).
+ * again. The import uses only ordinary broker requests, so it works with every store (decision 84).
  *
  * <pre>
  *   all topics:  create the topic and its channels ─► pause channels
  *   each topic:  channel queues, each addressed to its channel ─► pause the topic ─► topic queue
  * </pre>
  *
- * <p>Runs in the thread that starts the node, and holds one batch in memory.
+ * <p>Runs in the thread that starts the node, and buffers one batch at a time.
  */
 public final class NsqdImport {
   private static final Logger LOG = LoggerFactory.getLogger(NsqdImport.class);
 
-  /** Without a publisher, messages would count as dead letters and could use the disk reserve. */
+  /**
+   * The publisher of imported messages. Without one, the broker would treat them like dead letters
+   * and let them use the disk reserve.
+   */
   private static final PublishMetadata PUBLISHER = PublishMetadata.of("nsqd");
 
   private static final int BATCH_BYTES = 1 << 20;
@@ -78,7 +81,7 @@ public final class NsqdImport {
 
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(5));
 
-  /** How long a request to a shared store is retried, because its leaders move during a start. */
+  /** How long a request to a shared store is retried, because leaders move during startup. */
   private static final Duration RETRY_LIMIT = Duration.ofMinutes(2);
 
   private final Settings settings;
@@ -172,7 +175,10 @@ public final class NsqdImport {
     }
   }
 
-  /** A backup has the imported messages, but not the log that would say so. */
+  /**
+   * Whether to skip the import because the node was restored from a backup. A backup contains the
+   * imported messages but not the import log, so they would be imported twice.
+   */
   private boolean mayBeInBackup() throws IOException {
     Path data = settings.node().dataPath();
     Path logFile = data.resolve(DataDirectory.NSQD_IMPORT);
@@ -216,7 +222,7 @@ public final class NsqdImport {
   private void importPending() throws IOException {
     int topics = pending.size();
     LOG.info("Importing {} topics from nsqd's files in {}", topics, files.directory());
-    pending.forEach(this::create); // first, because clients can already use a shared store
+    pending.forEach(this::create); // first: with a shared store, clients are already served
     long messages = 0;
     for (TopicName topic : List.copyOf(pending.keySet())) {
       messages += importTopic(topic, pending.get(topic));
@@ -255,7 +261,9 @@ public final class NsqdImport {
         .allMatch(range -> range.firstPublishedAt().filter(started::isAfter).isEmpty());
   }
 
-  /** Creates a channel that also gets the messages of publishers that were faster. */
+  /**
+   * Creates a channel at the oldest message, so that it also gets what clients published already.
+   */
   private void createAtOldest(TopicName topic, ChannelName channel) {
     try {
       change(topic, new CreateChannel(channel, List.of(new PartitionOffset(0, 0))));
@@ -266,12 +274,15 @@ public final class NsqdImport {
     }
   }
 
-  /** Only a change in nsqd counts, so a second import does not undo an unpause in Herald. */
+  /**
+   * Whether the queue was paused or unpaused in nsqd since the last import. Only such changes are
+   * applied, so a second import does not undo an unpause in Herald.
+   */
   private boolean hasNewPause(Queue queue) {
     return queue.isPaused() != log.of(queue).paused().orElse(false);
   }
 
-  /** Returns the number of messages, including those of interrupted attempts. */
+  /** Imports a topic; returns its number of imported messages, including interrupted attempts. */
   private long importTopic(TopicName topic, List<Queue> queues) throws IOException {
     Map<String, String> ranges = new TreeMap<>();
     long messages = 0;
@@ -286,7 +297,7 @@ public final class NsqdImport {
     }
     for (Queue queue : queues) {
       if (queue.channel().isEmpty()) {
-        if (hasNewPause(queue)) { // only now, because nsqd's channels still deliver their backlog
+        if (hasNewPause(queue)) { // last: a paused nsqd topic's channels still deliver
           change(topic, new PauseTopic(queue.isPaused()));
         }
         messages += importQueue(queue);
@@ -316,7 +327,9 @@ public final class NsqdImport {
     return log.of(queue).offsets().offsetCount();
   }
 
-  /** Depends only on the reader's position, so a batch is the same after a crash. */
+  /**
+   * Reads the next batch. It depends only on the reader's position, so a retry gets the same batch.
+   */
   private static List<Message> batch(DiskQueue reader) throws IOException {
     List<Message> batch = new ArrayList<>();
     for (long bytes = 0; bytes < BATCH_BYTES; ) {
@@ -330,7 +343,10 @@ public final class NsqdImport {
     return batch;
   }
 
-  /** The deduplication key covers a batch that was stored, but is not in the log yet. */
+  /**
+   * Publishes a batch with a deduplication key, in case a crash came after the batch was stored but
+   * before the import log recorded it.
+   */
   private Published publish(Queue queue, List<Message> batch) {
     Timestamps.Builder timestamps = new Timestamps.Builder();
     for (int n = 0; n < batch.size(); n++) {
@@ -344,7 +360,7 @@ public final class NsqdImport {
     PublishMetadata metadata = queue.channel().map(forAll::to).orElse(forAll);
     List<byte[]> bodies = batch.stream().map(Message::body).toList();
     TopicName topic = queue.topic();
-    return await( // as already admitted, so that no publish limit rejects it
+    return await( // marked as admitted, so that no publish limit rejects it
         topic,
         () ->
             broker.publishRest(

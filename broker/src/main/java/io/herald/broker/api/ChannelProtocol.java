@@ -33,7 +33,7 @@ public final class ChannelProtocol {
   /**
    * Forwards a consumer's FIN, REQ, TOUCH and RDY commands.
    *
-   * @param writtenBytes message bytes written to its socket since the previous command
+   * @param writtenBytes message bytes written to the consumer's socket since the previous command
    */
   public record Settle(long consumer, Settlement settlement, long writtenBytes)
       implements Command, NodeMessage {}
@@ -51,7 +51,7 @@ public final class ChannelProtocol {
 
   public record Ask(ChannelTask task, ReplyTarget replyTo) implements Command {}
 
-  /** Drops all messages below {@code upTo}, because the topic has reached its limit. */
+  /** Drops all messages below {@code upTo}, because the topic has reached its size limit. */
   public record Drop(long upTo) implements Command {}
 
   /** Carries all offsets that an operator has declared lost, which the channel skips. */
@@ -61,8 +61,8 @@ public final class ChannelProtocol {
   public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
   /**
-   * Asks when the channel next has work without a client, in epoch milliseconds: 0 if it must keep
-   * running, and Long.MAX_VALUE for never.
+   * Asks when the channel next has work to do even if no client uses it. The reply is in epoch
+   * milliseconds: 0 if the channel must keep running, and Long.MAX_VALUE for never.
    */
   public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
 

@@ -21,7 +21,7 @@ public sealed interface ConnectionMessage {
     /** The token that the sender assigned to the append. */
     long token();
 
-    /** The same outcome for the append with another token. Not for {@link AllAppended}. */
+    /** A copy of this reply with another token. Must not be called on {@link AllAppended}. */
     default AppendReply withToken(long other) {
       if (this instanceof Appended appended) {
         return new Appended(other, appended.firstId(), appended.isDuplicate());
@@ -41,7 +41,7 @@ public sealed interface ConnectionMessage {
      */
     record Appended(long token, long firstId, boolean isDuplicate) implements AppendReply {}
 
-    /** Acknowledgments for another node in one message. Its proxy passes them on individually. */
+    /** A batch of acknowledgments for another node, whose proxy forwards them individually. */
     record AllAppended(List<Appended> replies) implements AppendReply {
       @Override
       public long token() {
@@ -183,7 +183,7 @@ public sealed interface ConnectionMessage {
   /** The partition now has messages waiting because no consumer has capacity. */
   record MoreWaits(int partition) implements ChannelMessage {}
 
-  /** {@code ConnectionContext.administration} has made the changes that a command asks for. */
+  /** {@code ConnectionContext.administration} has applied the client's administrative command. */
   enum Administered implements Message {
     INSTANCE
   }
@@ -204,7 +204,7 @@ public sealed interface ConnectionMessage {
     INSTANCE
   }
 
-  /** An administrator closes the connection, which drops its unsent replies. */
+  /** An administrator is closing the connection; its unsent replies are dropped. */
   enum Terminate implements Message {
     INSTANCE
   }

@@ -41,7 +41,10 @@ public final class DeliveryMemory {
     return budget.effectiveBytes(0) > smallBytes;
   }
 
-  /** Whether the topic uses only memory that it is guaranteed, so that its windows may grow. */
+  /**
+   * Whether the topic stays within its guaranteed minimum of memory. Only then may the flow-control
+   * windows of its remote consumers grow.
+   */
   public boolean isWithinMinimum() {
     return budget.isGuaranteed(0);
   }

@@ -17,7 +17,8 @@ import java.util.function.IntConsumer;
 /**
  * Messages in the form of frames, ready to be appended.
  *
- * @param isForOverflow whether they have been admitted to the topic's overflow
+ * @param isForOverflow whether the publish limit has diverted them to the topic's overflow
+ *     partition
  */
 public record FramedMessages(
     byte[] frames,
@@ -65,13 +66,16 @@ public record FramedMessages(
     return new FramedMessages(frames, count, bodyBytes, deferrals, metadata, true);
   }
 
-  /** Whether they belong in the overflow. Dead letters and redriven messages have no publisher. */
+  /**
+   * Whether these messages belong in the overflow partition. Priority headers are ignored for dead
+   * letters and redriven messages, which have no publisher.
+   */
   public boolean isLowPriority(OpenTopic topic) {
     return isForOverflow
         || (!metadata.publisher().isEmpty() && topic.isLowPriority(metadata.headers(), count));
   }
 
-  /** What these messages ask of their topic's publish limit. */
+  /** What these messages would consume of their topic's publish limit. */
   public Demand demand() {
     return new Demand(metadata.publisherName(), count, bodyBytes, metadata.headers(), this::sizes);
   }

@@ -12,7 +12,8 @@ import java.util.stream.Stream;
  * The messages of a partition that must be retained for one or more channels.
  *
  * @param unfinished unfinished messages that have been read, except parked ones
- * @param parked the spans of each cursor; finding their messages requires reading the log
+ * @param parked for each cursor, the spans of deferred messages that wait in the log instead of in
+ *     memory; finding the individual messages requires reading the log
  * @param readTo all messages at or after this offset are also needed
  */
 public record NeededMessages(
@@ -24,8 +25,8 @@ public record NeededMessages(
   }
 
   /**
-   * Also includes the messages that the stored cursor needs, because the channel resumes from that
-   * cursor after a crash.
+   * The messages that a channel needs now, plus those that its stored cursor needs, because the
+   * channel resumes from that cursor after a crash.
    */
   public static NeededMessages of(ChannelLedger ledger, StoredCursor stored) {
     if (!stored.isKnown()) {
@@ -62,15 +63,15 @@ public record NeededMessages(
   }
 
   /**
-   * Estimates how many of the messages have been read, assuming that channels mostly park the same
-   * messages.
+   * Estimates how many of the needed messages have already been read, assuming that the channels'
+   * parked (deferred) messages are mostly the same.
    */
   public long readCount() {
     return unfinished.offsetCount()
         + parked.stream().mapToLong(DeferredSpan::count).max().orElse(0);
   }
 
-  /** Whether a message may be parked; {@code dueMillis} is its due time in the log. */
+  /** Whether a message may be in a parked span; {@code dueMillis} is its due time in the log. */
   public boolean isParked(long offset, long dueMillis) {
     return parked.stream().flatMap(List::stream).anyMatch(span -> span.contains(offset, dueMillis));
   }

@@ -17,7 +17,7 @@ import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.function.Function;
 
-/** The messages to the actor of a partition, which stores what is published. */
+/** The commands for a partition's actor, which stores published messages. */
 public final class PartitionProtocol {
   private PartitionProtocol() {}
 
@@ -30,12 +30,13 @@ public final class PartitionProtocol {
    * @param frames complete frames without ID and timestamp; must not be modified afterwards
    * @param count number of messages, at least 1
    * @param bodyBytes total size of the message bodies
-   * @param deferrals by position, starting at 0, with delays in milliseconds instead of due times,
-   *     which are calculated from the clock of the partition's node
+   * @param deferrals the deferred messages by index in this append, starting at 0. They have delays
+   *     in milliseconds, from which the partition's node calculates due times with its own clock
    * @param metadata publisher, deduplication key and audience
-   * @param target {@link AppendTarget#DIRECT}, unless it has a deduplication key and the topic has
-   *     an overflow
-   * @param forwarder the partition that passes it on to the overflow, or {@link Forwarder#NONE}
+   * @param target {@link AppendTarget#DIRECT}, unless the append has a deduplication key and the
+   *     topic has an overflow partition
+   * @param forwarder the partition that forwards the append to the overflow partition, or {@link
+   *     Forwarder#NONE}
    */
   public record Append(
       long token,
@@ -49,7 +50,7 @@ public final class PartitionProtocol {
       ActorRef<AppendReply> replyTo)
       implements Command {
 
-    /** An append for the partition that receives it. */
+    /** Creates an append that is stored directly in the partition that receives it. */
     public Append(
         long token,
         byte[] frames,
@@ -72,7 +73,8 @@ public final class PartitionProtocol {
 
     /**
      * Whether the broker itself moves these messages between topics, as dead letters or by a
-     * redrive. Their source cannot be deleted before that, so they may use the disk reserve.
+     * redrive. The originals cannot be deleted until the copies are stored, so the copies may use
+     * the disk reserve.
      */
     public boolean isInternal() {
       return metadata.publisher().isEmpty();
@@ -121,7 +123,8 @@ public final class PartitionProtocol {
   }
 
   /**
-   * The leader of a partition that sends an append to the overflow.
+   * Identifies the partition, and its leader epoch, that forwards an append to the overflow
+   * partition.
    *
    * @param epoch see {@link Ownership#epoch}
    */
@@ -151,7 +154,8 @@ public final class PartitionProtocol {
   /**
    * Sends a request to the partition or one of its channels.
    *
-   * @param revision of the topic when it sent the request, which may arrive after later ones
+   * @param revision the topic's revision when it sent the request; the request may arrive after
+   *     later revisions
    */
   public record Ask(PartitionRequest request, long revision, ActorRef<PartitionReply> replyTo)
       implements Command, NodeMessage {}
@@ -159,7 +163,9 @@ public final class PartitionProtocol {
   /** Carries the state of the topic. The partition replies with {@link TopicProtocol.Converged}. */
   public record Converge(TopicState topic) implements Command, NodeMessage {}
 
-  /** Purges all data. Sent by the parent, once the state of the topic calls for it. */
+  /**
+   * Purges all of the partition's data. Its parent sends this once the topic's state requires it.
+   */
   public record Delete(ActorRef<Done> replyTo) implements Command {}
 
   /** Completes the current write and stops, because the partition moves or the node stops. */
@@ -169,9 +175,10 @@ public final class PartitionProtocol {
    * Stops the channels and redirects all further appends, if the partition is idle. The reply is
    * {@link TopicProtocol.PartitionIdle}.
    *
-   * @param revision the state of the topic that the partition must have
-   * @param unusedMillis for how long no client must have used it
-   * @param isQuery whether it only does its due work and replies; a query must come first
+   * @param revision the revision of the topic's state that the partition must have applied
+   * @param unusedMillis how long the partition must have been unused by clients
+   * @param isQuery if true, the partition only does the work that is due and reports whether it is
+   *     idle, without stopping; such a query must precede the real command
    */
   public record Passivate(
       long round,

@@ -5,15 +5,15 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.protocol.message.Headers;
 
 /**
- * A connection that is subscribed to a channel.
+ * A consumer that is subscribed to a channel.
  *
  * @param messageTimeoutMillis time after which an unfinished message is requeued
- * @param headers the format in which it receives headers
- * @param isPolled whether it is a polling client, which has no connection and settles messages by
- *     request
- * @param isDeadLetterDenied whether it lacks permission to publish to the channel's default
- *     dead-letter topic; if so, its messages are dead-lettered only where an admin has configured
- *     dead-lettering
+ * @param headers the format in which the consumer receives headers
+ * @param isPolled whether the consumer is a polling client, which has no connection and settles
+ *     messages with separate requests
+ * @param isDeadLetterDenied whether the consumer lacks permission to publish to the channel's
+ *     default dead-letter topic; if so, its messages are dead-lettered only if an admin has
+ *     configured dead-lettering
  */
 public record Subscriber(
     long id,
@@ -26,16 +26,16 @@ public record Subscriber(
     boolean isDeadLetterDenied) {
   /**
    * Maximum message bytes queued for a connection; delivery stops at this limit. For a connection
-   * on another node, it is the smallest window.
+   * on another node, this is the minimum size of the send window, which can grow.
    */
   public static final int UNWRITTEN_BYTES_MAX = 256 << 10;
 
-  /** The lower limit that applies while the node is low on memory. */
+  /** The smaller limit on queued bytes that applies while the node is low on memory. */
   public static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
 
   /**
-   * A connection reports to the channel after writing this many bytes, because delivery may have
-   * stopped.
+   * A connection notifies the channel each time it has written this many bytes, because the channel
+   * may have stopped delivering at the limit on queued bytes.
    */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
@@ -44,7 +44,7 @@ public record Subscriber(
     return stats.identity().sampleRate();
   }
 
-  /** Whether it is connected to this node. */
+  /** Whether the consumer is connected to this node. */
   public boolean isLocal() {
     return connection.path().address().hasLocalScope();
   }

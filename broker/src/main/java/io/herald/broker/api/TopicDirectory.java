@@ -70,7 +70,10 @@ public final class TopicDirectory {
       return local.isEmpty() ? normal : local;
     }
 
-    /** Whether a publish asks for the overflow: the topic uses it, and all messages say so. */
+    /**
+     * Whether a publish belongs in the overflow partition: the topic is configured to overflow, and
+     * all messages are marked as low priority.
+     */
     public boolean isLowPriority(Headers headers, int count) {
       return settings.whenLimited() == WhenLimited.OVERFLOW && headers.areLowPriority(count);
     }
@@ -113,7 +116,10 @@ public final class TopicDirectory {
 
   private record Entry(OpenTopic topic, Runnable onUse) {}
 
-  /** The topic, or null if it is not open. This counts as a use, which keeps its routes. */
+  /**
+   * The topic, or null if it is not open. Marks the topic as in use, so that this node keeps its
+   * routes.
+   */
   public OpenTopic find(TopicName name) {
     Entry entry = topics.get(name);
     if (entry == null) {
@@ -123,7 +129,9 @@ public final class TopicDirectory {
     return entry.topic();
   }
 
-  /** Like {@link #find}, but a topic that is not open is opened for later calls, if it exists. */
+  /**
+   * Like {@link #find}, but if the topic exists and is not open, starts opening it for later calls.
+   */
   public OpenTopic findOrOpen(TopicName name) {
     OpenTopic topic = find(name);
     if (topic == null && opener != null) {
@@ -160,8 +168,9 @@ public final class TopicDirectory {
   }
 
   /**
-   * Why it is pointless to wait for a topic or one of these partitions, which need their topic to
-   * start. See {@link Leadership#unavailableReason}.
+   * The reason why the topic or one of these partitions is unavailable, so that callers need not
+   * wait for it. The topic is always checked, because partitions cannot start without it. See
+   * {@link Leadership#unavailableReason}.
    */
   public Optional<String> unavailableReason(TopicName topic, int... partitions) {
     Optional<String> reason = unavailable.apply(TopicOrPartition.of(topic));
@@ -236,13 +245,16 @@ public final class TopicDirectory {
    *   neither                    the publisher's partition   any, see {@link OpenTopic}
    * </pre>
    *
-   * <p>A retried publish must reach the partition that holds its deduplication key, over any
-   * connection. Only publishes without a deduplication key therefore depend on the connection.
+   * <p>A retried publish must reach the partition that stores its deduplication key, even over a
+   * different connection. The choice therefore depends on the connection only if the publish has no
+   * deduplication key.
    *
-   * <p>A low-priority publish goes to the overflow. If it has a deduplication key, it gets there
-   * through the partition in this table, where a retry may arrive with normal priority.
+   * <p>A low-priority publish goes to the overflow partition. If it has a deduplication key, it
+   * first passes through the partition in this table, because a retry with normal priority would
+   * arrive there.
    *
-   * <p>Keys and the publishers of an ordered topic use only {@link TopicSpec#keyPartitions}.
+   * <p>Keys, and the publishers of an ordered topic, are mapped only to the {@link
+   * TopicSpec#keyPartitions}.
    */
   public static final class PartitionChoice {
     /** Used in place of an index to mean any partition. */
@@ -296,9 +308,9 @@ public final class TopicDirectory {
     }
 
     /**
-     * The partition that receives a publish, considering its priority.
+     * The partition that receives a publish, taking the priority of the publish into account.
      *
-     * @param index the partition that it has with normal priority, or {@link #ANY}
+     * @param index the partition that would receive it at normal priority, or {@link #ANY}
      */
     public static int withPriority(TopicSpec topic, int index, boolean hasDedupKey, boolean isLow) {
       return isLow && topic.hasOverflow() && !hasDedupKey ? MessageId.OVERFLOW_PARTITION : index;
@@ -325,7 +337,7 @@ public final class TopicDirectory {
         return topic.partitionOf(options.partitionKey());
       }
       if (topic.partitions() == 1) {
-        return 0; // not ANY, or a connection's messages with a key could overtake those without
+        return 0; // not ANY, or a connection's keyed messages could overtake its unkeyed ones
       }
       return options.once().map(key -> key.partition(topic.partitions())).orElse(ANY);
     }

@@ -15,7 +15,7 @@ import io.herald.protocol.name.ChannelName;
 import java.util.Optional;
 import java.util.Set;
 
-/** The messages to and from the actor of a topic, which holds its configuration. */
+/** The messages to and from a topic's actor, which manages the topic's configuration. */
 public final class TopicProtocol {
   private TopicProtocol() {}
 
@@ -43,31 +43,36 @@ public final class TopicProtocol {
       implements Command {}
 
   /**
-   * Deletes the topic with all its data; its users are notified afterwards.
+   * Deletes the topic with all its data, then notifies the nodes that use it.
    *
-   * @param incarnation the one to delete, so that a late duplicate spares a re-created topic
+   * @param incarnation the incarnation to delete, so that a late duplicate of this command cannot
+   *     delete a re-created topic
    */
   public record Delete(long incarnation) implements Command, NodeMessage {}
 
   /** A partition is ready for publishes. */
   public record PartitionReady() implements Command {}
 
-  /** A partition that is starting cannot be read. Resent until {@link PartitionReady} is sent. */
+  /**
+   * A starting partition cannot read its stored data. Resent until {@link PartitionReady} is sent.
+   */
   public record PartitionUnreadable(String reason) implements Command {}
 
   /**
-   * A partition reports which state of the topic it has; a deleted one only after its purge.
+   * A partition reports which revision of the topic's state it has applied. A deleted partition
+   * reports only after its data has been purged.
    *
-   * @param absent the paused ephemeral channels of that state that it does not have, and the
-   *     durable ones that it agrees to mark as unused or, if that state has marked them, to delete
+   * @param absent the paused ephemeral channels that the state lists but the partition does not
+   *     have, plus the durable channels that the partition agrees to mark as unused (or to delete,
+   *     if the state has already marked them)
    */
   public record Converged(int partition, long incarnation, long revision, Set<ChannelName> absent)
       implements Command, NodeMessage {}
 
   /**
-   * A gateway reports which {@link Attached} it has.
+   * A gateway reports the revision of the latest {@link Attached} notice that it has received.
    *
-   * @param revision {@link Long#MAX_VALUE} if it has stopped
+   * @param revision {@link Long#MAX_VALUE} if the gateway has stopped
    */
   public record GatewayConverged(ActorRef<Notice> gateway, long revision)
       implements Command, NodeMessage {}
@@ -75,7 +80,7 @@ public final class TopicProtocol {
   /**
    * A node starts to use the topic and receives {@link Notice}s from now on.
    *
-   * @param needsSpace whether a full disk prevents its creation
+   * @param needsSpace whether creating the topic is rejected if the disk is full
    */
   public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user, boolean needsSpace)
       implements Command, NodeMessage {
@@ -85,10 +90,10 @@ public final class TopicProtocol {
   }
 
   /**
-   * A partition that is starting on some node, or a deletion, requests a description of the topic.
+   * Requests the topic's state, on behalf of a starting partition or a topic deletion.
    *
-   * @param isForDeletion whether a deleted topic is described until it has been purged, which a
-   *     second reply reports
+   * @param isForDeletion if true, a deleted topic is still described until it has been purged, and
+   *     a second reply reports the end of the purge
    */
   public record Describe(int partition, ActorRef<Description> replyTo, boolean isForDeletion)
       implements Command, NodeMessage {
@@ -118,7 +123,7 @@ public final class TopicProtocol {
     INSTANCE
   }
 
-  /** Makes a gateway resolve the routes that it lacks. */
+  /** Makes a gateway resolve its missing routes. */
   public enum Demand implements Command {
     /** A publish or request is waiting. */
     WAITING,
@@ -126,7 +131,7 @@ public final class TopicProtocol {
     SUBSCRIBED
   }
 
-  /** Stops a gateway that no client needs, once its appends have replies. */
+  /** Stops a gateway that no client needs, once all its appends have been answered. */
   public enum Release implements Command {
     INSTANCE
   }
@@ -155,7 +160,7 @@ public final class TopicProtocol {
   /** The topic is temporarily unavailable. */
   public record Refused(String reason) implements Notice {}
 
-  /** The topic does not exist, and there is no memory for it. */
+  /** The topic does not exist, and there is not enough memory or disk space to create it. */
   public record NotCreated(String reason) implements Notice {}
 
   /** The topic does not exist, or has been deleted. */
@@ -166,7 +171,7 @@ public final class TopicProtocol {
   /** The reply to {@link Describe}. */
   public sealed interface Description extends NodeMessage {}
 
-  /** The state of the topic. Unless it is live, the partition is being deleted with it. */
+  /** The state of the topic. If the topic is not live, the partition is being deleted with it. */
   public record Described(TopicState topic) implements Description {}
 
   /** The topic does not exist, or the partition has been removed. */

@@ -79,8 +79,8 @@ public final class TopicsProtocol {
   }
 
   /**
-   * Asks for the properties of an existing topic. During a failover, the reply has the last known
-   * ones if this node still has a gateway.
+   * Asks for the properties of an existing topic. During a failover, replies with the last known
+   * properties if this node still has a gateway for the topic.
    */
   public record FindSpec(TopicName topic, ActorRef<StatusReply<TopicSpec>> replyTo)
       implements Command {}
@@ -98,8 +98,8 @@ public final class TopicsProtocol {
    *
    * @param spec its properties; if they specify an ordered topic, an existing topic must be ordered
    *     as well
-   * @param isForDeadLetters whether a channel needs the topic to make progress, so that it may use
-   *     the disk reserve
+   * @param isForDeadLetters whether a channel needs this topic in order to make progress, in which
+   *     case the creation may use the disk reserve
    */
   public record CreateTopic(
       TopicName topic,
@@ -137,14 +137,14 @@ public final class TopicsProtocol {
     }
   }
 
-  /** Stops using topics, and rejects all callers from now on. */
+  /** Stops this node's use of all topics, and rejects all callers from now on. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
   /** A gateway's report, which is ignored if that gateway has been released. */
   public record FromGateway(TopicName topic, ActorRef<TopicProtocol.Command> gateway, Report report)
       implements Command {}
 
-  /** What a gateway knows of its topic. */
+  /** A gateway's report on the status of its topic. */
   public sealed interface Report {}
 
   /** The topic is available. */
@@ -160,7 +160,7 @@ public final class TopicsProtocol {
   /** The topic could not be opened, and the gateway keeps trying. */
   public record OpenRefused(String reason) implements Report {}
 
-  /** There is no room for a new topic. The gateway has stopped. */
+  /** There is not enough memory or disk space for a new topic. The gateway has stopped. */
   public record NotCreated(String reason) implements Report {}
 
   /** The topic does not exist, or has been deleted with all its data. The gateway has stopped. */

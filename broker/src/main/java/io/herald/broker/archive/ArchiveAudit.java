@@ -9,13 +9,13 @@ import java.util.Set;
  * The result of comparing a partition's manifest with the archive.
  *
  * @param objects the number of objects that the manifest refers to
- * @param read how many of them were downloaded and found intact. The others that are not bad were
- *     only listed with the right size
+ * @param read how many of them were downloaded and found intact. For the other good objects, only
+ *     the size in the listing was checked
  * @param bad the objects that a read has just shown to be missing or corrupt
  * @param unchecked the number of objects that are probably bad, but were not read in time
- * @param listed the sizes of the objects that the archive has, by key
- * @param archiveIds the archives from which at least one object is present; see {@link
- *     io.herald.persistence.partition.ArchivedCopy#archiveId}
+ * @param listed the sizes of the objects in the archive, by key
+ * @param archiveIds the IDs of the archives that the objects found were originally uploaded to; see
+ *     {@link io.herald.persistence.partition.ArchivedCopy#archiveId}
  * @param error why the comparison is incomplete; empty if the archive has answered every request
  */
 public record ArchiveAudit(
@@ -30,22 +30,23 @@ public record ArchiveAudit(
   /**
    * An object that is missing or corrupt.
    *
-   * @param reason names the object
-   * @param isMissing false if it exists and is corrupt
+   * @param reason the error message, which names the object
+   * @param isMissing false if the object exists but is corrupt
    * @param isLocal whether the segment is intact on the disk, and is therefore uploaded again
    */
   public record BadObject(Segment segment, String reason, boolean isMissing, boolean isLocal) {}
 
   /**
    * Whether the archive with this ID is the one that a segment was uploaded to, or a copy of it.
-   * The ID may have been lost or never recorded, so any other object of that origin is proof too.
+   * The ID may have been lost or never recorded, so finding any other object that was uploaded to
+   * the same archive also counts as proof.
    */
   public boolean isFrom(int archiveId, Segment segment) {
     int origin = segment.archived().archiveId();
     return origin == archiveId || archiveIds.contains(origin);
   }
 
-  /** For a comparison that could not start. */
+  /** The result of a comparison that could not start. */
   public static ArchiveAudit failed(int objects, String error) {
     return new ArchiveAudit(objects, 0, List.of(), 0, Map.of(), Set.of(), error);
   }

@@ -40,7 +40,7 @@ final class ArchiveHealth {
     endOutage();
   }
 
-  /** Ends an outage, unless another failure has been recorded since this one. */
+  /** Ends the outage, unless a newer failure than {@code failure} has been recorded. */
   synchronized void recoveredFrom(ArchiveException failure) {
     if (failure != null && failure.equals(outage)) {
       stats.recovered(operation);

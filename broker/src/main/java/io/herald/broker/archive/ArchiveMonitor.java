@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Knows what this node and the other replicas can do with the archive. It probes the archive at
- * startup, periodically and after failures, and it verifies the other nodes' proofs by reading the
- * objects that they have written. Thread-safe.
+ * Tracks whether this node and the other replicas can access the archive. Probes the archive at
+ * startup, periodically and after failures. Each other node sends a proof of access that identifies
+ * an object it has written, and the monitor verifies the proof by reading that object. Thread-safe.
  */
 final class ArchiveMonitor {
   /** How often {@link #tick} must be called. */
@@ -37,12 +37,15 @@ final class ArchiveMonitor {
   private static final long HEALTHY_PAUSE_NANOS = Duration.ofSeconds(30).toNanos();
   private static final long FAILING_PAUSE_NANOS = Duration.ofSeconds(2).toNanos();
 
-  /** A node that is starting needs some time for its proof, so it is reported only after this. */
+  /**
+   * How long another node may go without a verified proof of archive access before this is reported
+   * as a problem. A starting node needs some time to provide one.
+   */
   private static final long PROOF_DUE_NANOS = Duration.ofSeconds(30).toNanos();
 
   private static final Access UNKNOWN = new Access(0, "", Set.of(), "");
 
-  /** What a problem in the statistics is about. */
+  /** The categories of problems that are reported in the statistics. */
   private enum Subject {
     ACCESS,
     REPLICAS
@@ -61,7 +64,7 @@ final class ArchiveMonitor {
   private boolean isSuspect; // a request has failed since the last probe started
   private long probedNanos;
 
-  /** Another node, as of one of its proofs. */
+  /** Another node's current proof of archive access, and the state of its verification. */
   private static final class Peer {
     private final String proof;
     private final long sinceNanos;
@@ -99,12 +102,12 @@ final class ArchiveMonitor {
     isSuspect = true;
   }
 
-  /** Whether every replica of a log that is not down has proved that it can read this archive. */
+  /** Whether all of a log's live replicas have proved that they can read this archive. */
   synchronized boolean isReadableByReplicas(String persistenceId) {
     exchangeProofs();
     Collection<Endpoint> replicas = peers.replicasOf(persistenceId);
     List<Peer> up = replicas.stream().map(others::get).filter(Objects::nonNull).toList();
-    // After a pause of this node, all others seem to be down.
+    // Require a quorum: after this node was paused, all other nodes appear to be down.
     boolean isQuorum = 2 * (up.size() + 1) > replicas.size();
     return isQuorum && up.stream().allMatch(peer -> peer.isVerified);
   }

@@ -47,14 +47,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The archive, as all partitions of a node use it. It counts and logs failures; the callers retry.
- * Without {@code --archive}, only {@link #read} may be used, and it fails. Thread-safe.
+ * Access to the archive, shared by all partitions of a node. This class counts and logs failures;
+ * the callers retry. Without {@code --archive}, only {@link #read} may be called, and it fails.
+ * Thread-safe.
  */
 public final class NodeArchive {
   /** How long a request waits for archived data that it can do without. */
   public static final Duration OPTIONAL_WAIT = Duration.ofSeconds(5);
 
-  /** How long a request waits for data that it needs from an archive that hangs. */
+  /** How long a request waits for required data while the archive is not responding. */
   private static final Duration REQUEST_WAIT = Duration.ofSeconds(8);
 
   private static final Logger LOG = LoggerFactory.getLogger(NodeArchive.class);
@@ -79,9 +80,9 @@ public final class NodeArchive {
   private final LogLimit repairLines = new LogLimit(Duration.ofSeconds(10));
   private final LogLimit lossLines = new LogLimit(10, Duration.ofMinutes(1));
   private volatile long evictsFromNanos = NodeClock.monotonicNanos();
-  private volatile ArchiveException listFailure; // of the latest listing that has failed
+  private volatile ArchiveException listFailure; // from the latest failed listing
   private final AtomicReference<Probe> probe = new AtomicReference<>();
-  private final Set<String> suspects = new LinkedHashSet<>(); // keys, oldest first
+  private final Set<String> suspects = new LinkedHashSet<>(); // object keys, oldest first
   private CompletableFuture<?> lastCopy = CompletableFuture.completedFuture(null);
   private CompletableFuture<?> lastCleanup = CompletableFuture.completedFuture(null);
 
@@ -122,7 +123,7 @@ public final class NodeArchive {
     return new NodeArchive(null, null, null, stats);
   }
 
-  /** The archive failure that caused this one, which has then been logged already. */
+  /** The archive exception in a failure's cause chain, if any. It has already been logged. */
   public static Optional<ArchiveException> causeOf(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof ArchiveException found) {
@@ -132,7 +133,7 @@ public final class NodeArchive {
     return Optional.empty();
   }
 
-  /** The result of a read, or {@code fallback} if the archive fails it. */
+  /** The result of a read, or {@code fallback} if the read fails because of the archive. */
   public static <T> CompletableFuture<T> orElse(CompletionStage<T> read, T fallback) {
     return read.toCompletableFuture()
         .exceptionallyCompose(
@@ -142,7 +143,7 @@ public final class NodeArchive {
                     : CompletableFuture.failedFuture(failure));
   }
 
-  /** The archive failure behind any failure; an unknown one counts as an outage. */
+  /** Converts any failure to an archive exception; an unrecognized failure counts as an outage. */
   public static ArchiveException classify(Throwable failure) {
     return causeOf(failure)
         .orElseGet(() -> new ArchiveException(Kind.UNAVAILABLE, failure.toString(), failure));
@@ -184,7 +185,10 @@ public final class NodeArchive {
     return monitor.isReadableByReplicas(id.manifestPersistenceId());
   }
 
-  /** Downloads the object of an archived segment, and verifies what has not been declared lost. */
+  /**
+   * Downloads and verifies the object of an archived segment, ignoring damage to events that have
+   * already been declared lost.
+   */
   public CompletionStage<Done> verify(PartitionId id, Segment segment) {
     String key = ObjectKeys.of(id, segment);
     String log = id.segmentPersistenceId(segment.number());
@@ -209,7 +213,7 @@ public final class NodeArchive {
         "cannot read %s/%s: the object has further damage".formatted(location(), key));
   }
 
-  /** Finds out what cannot be read from the object of an archived segment. */
+  /** Determines which parts of an archived segment's object are unreadable. */
   public CompletionStage<Damage> findDamage(PartitionId id, Segment segment) {
     return objects.findDamage(
         ObjectKeys.of(id, segment), segment, id.segmentPersistenceId(segment.number()));
@@ -253,7 +257,10 @@ public final class NodeArchive {
     return objects.verifyLocal(id.segmentPersistenceId(segment.number()), segment);
   }
 
-  /** Reports an outage. The caller reports a bad object, because it knows the consequences. */
+  /**
+   * Records the outcome of a check, and logs an outage. A missing or corrupt object is left for the
+   * caller to report, because only the caller knows the consequences.
+   */
   private CompletionStage<Done> checked(PartitionId id, CompletionStage<Done> check) {
     return check.whenComplete(
         (done, failure) -> {
@@ -292,8 +299,8 @@ public final class NodeArchive {
   }
 
   /**
-   * Reports the evicted segments of a partition whose objects are missing or corrupt, until the
-   * next call.
+   * Reports the evicted segments of a partition whose objects are missing or corrupt. The problem
+   * remains in the statistics until the next call for that partition.
    */
   public void reportLost(PartitionId id, Collection<BadObject> bad) {
     String problem = "";
@@ -327,7 +334,7 @@ public final class NodeArchive {
             .formatted(segment.baseOffset(), segment.endOffset() - 1, id.topic());
   }
 
-  /** Reports that an object exists although a listing did not have it, and returns the report. */
+  /** Reports that an object exists but was missing from a listing, and returns the error text. */
   public String reportUnlisted(PartitionId id, Segment segment) {
     String problem =
         "the listing of %s is incomplete: it lacks %s, which exists"
@@ -342,7 +349,10 @@ public final class NodeArchive {
     return kind == Kind.MISSING || kind == Kind.CORRUPT;
   }
 
-  /** Fails unless the latest probe could write and read, so that useless objects never pile up. */
+  /**
+   * The archive's ID. Fails unless the latest probe could both write and read, so that unusable
+   * objects never pile up.
+   */
   private CompletionStage<Integer> writableId() {
     return monitor.probed().thenCompose(access -> idIf(access.canUpload(), access));
   }
@@ -353,7 +363,7 @@ public final class NodeArchive {
         : CompletableFuture.failedStage(new ArchiveException(Kind.UNAVAILABLE, access.problem()));
   }
 
-  /** Whether the object store failed the last upload on this node. */
+  /** Whether this node's last upload failed because the object store was unavailable. */
   public boolean isFailingUploads() {
     return uploads.outage() != null;
   }
@@ -367,7 +377,10 @@ public final class NodeArchive {
         id, segment, attempt, key -> objects.upload(log, segment, key).thenApply(Uploaded::bytes));
   }
 
-  /** Copies another owner's object to this owner. One copy runs at a time, so uploads continue. */
+  /**
+   * Copies an object from another owner's key prefix to this node's. Only one copy runs at a time,
+   * so that copies do not block uploads.
+   */
   public synchronized CompletionStage<ArchivedCopy> copy(
       PartitionId id, Segment segment, long attempt) {
     long bytes = segment.archived().bytes();
@@ -380,7 +393,7 @@ public final class NodeArchive {
     return copied;
   }
 
-  /** Chooses the key after the first probe, which may change the owner. */
+  /** Writes an object. Chooses its key only after the first probe, which may change the owner. */
   private CompletionStage<ArchivedCopy> write(
       PartitionId id, Segment segment, long attempt, Function<String, CompletionStage<Long>> put) {
     return writableId()
@@ -428,7 +441,10 @@ public final class NodeArchive {
     return result.whenComplete((value, failure) -> timer.cancel());
   }
 
-  /** Why a read should fail at once instead of waiting behind others that hang; otherwise null. */
+  /**
+   * The error with which a read should fail immediately because earlier reads are hanging; null if
+   * the read may proceed.
+   */
   public ArchiveException readRefusal() {
     Probe waiting = probe.get();
     boolean isHanging =
@@ -437,10 +453,11 @@ public final class NodeArchive {
   }
 
   /**
-   * Streams the events of an archived segment; run it once. It never ends early, but fails with an
-   * {@link ArchiveException}.
+   * Streams the events of an archived segment. The stream may be run only once. It never completes
+   * with events missing; it fails with an {@link ArchiveException} instead.
    *
-   * @param current the segment's entry in the manifest; null once it has been deleted
+   * @param current supplies the segment's entry in the manifest, or null once the segment has been
+   *     deleted
    */
   public Source<EventEnvelope, NotUsed> read(
       String persistenceId, Segment segment, long fromSequenceNr, Supplier<Segment> current) {
@@ -474,7 +491,7 @@ public final class NodeArchive {
             });
   }
 
-  /** Leaves out the events that have been declared lost. */
+  /** Streams a segment's events, except those that have been declared lost. */
   private Source<EventEnvelope, NotUsed> events(String log, Segment segment, long from) {
     OffsetRanges intact = segment.archived().loss().intactEvents(from);
     if (objects == null && !intact.isEmpty()) {
@@ -513,7 +530,10 @@ public final class NodeArchive {
                 .whenComplete((all, failure) -> listed(failure)));
   }
 
-  /** A listing ends only the outage that a listing has found; deletions may still be denied. */
+  /**
+   * Records the outcome of a listing. A success ends an outage only if a listing detected that
+   * outage, because deletions may still be denied.
+   */
   private void listed(Throwable failure) {
     if (failure == null) {
       deletes.recoveredFrom(listFailure);
@@ -522,14 +542,14 @@ public final class NodeArchive {
     }
   }
 
-  /** Whether Herald has written an object for this owner. */
+  /** Whether a key names an object that Herald wrote under this node's current owner. */
   public boolean isOwn(PartitionId id, String key) {
     return key.startsWith(ObjectKeys.prefix(owner(), id)) && ObjectKeys.baseOffset(key) >= 0;
   }
 
   /**
-   * Deletes objects that no manifest refers to, once the owner is confirmed. Other objects than its
-   * own are left alone.
+   * Deletes objects that no manifest refers to, once this node's owner ID is confirmed. Skips
+   * objects that belong to other owners.
    */
   public CompletionStage<Done> delete(PartitionId id, List<String> obsolete) {
     Supplier<CompletionStage<Done>> step =
@@ -541,7 +561,7 @@ public final class NodeArchive {
     return objects.whenConfirmed().thenCompose(confirmed -> cleanUp(id, step));
   }
 
-  /** Runs one cleanup at a time, so that many partitions leave connections for reads. */
+  /** Runs one cleanup at a time, so that cleanups do not use up the connections that reads need. */
   private synchronized <T> CompletionStage<T> cleanUp(
       PartitionId id, Supplier<CompletionStage<T>> step) {
     CompletableFuture<T> result =

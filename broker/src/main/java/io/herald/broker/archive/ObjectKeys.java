@@ -10,9 +10,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The keys of objects. Several nodes and clusters can share an archive, because each writes and
- * deletes only below its own owner. The layout must never change, because manifests store only the
- * numbers.
+ * Builds the keys of archive objects. Several nodes and clusters can share an archive, because each
+ * writes and deletes only under its own owner prefix. The layout must never change, because
+ * manifests store only the numbers from which a key is built.
  *
  * <pre>
  * OWNER/topic=NAME/INCARNATION/PARTITION/FIRST_OFFSET-ATTEMPT
@@ -36,7 +36,7 @@ public final class ObjectKeys {
     return hash.getMostSignificantBits() ^ hash.getLeastSignificantBits();
   }
 
-  /** The start of the keys of an owner's objects for a partition. */
+  /** The common key prefix of an owner's objects for a partition. */
   public static String prefix(long owner, PartitionId id) {
     String incarnation = Long.toHexString(id.incarnation());
     return HEX.toHexDigits(owner)
@@ -60,7 +60,7 @@ public final class ObjectKeys {
     return name.matches() ? Long.parseUnsignedLong(name.group(1)) : -1;
   }
 
-  /** The attempt in a key that has a {@link #baseOffset}. */
+  /** Parses the attempt number from a key, which must have a valid {@link #baseOffset}. */
   public static long attempt(String key) {
     return HexFormat.fromHexDigitsToLong(key.substring(key.lastIndexOf('-') + 1));
   }

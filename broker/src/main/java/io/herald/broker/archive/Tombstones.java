@@ -18,17 +18,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Deletes the objects of deleted partitions, so that deleting a topic does not depend on the
- * archive. Such a partition leaves a tombstone in the store. A missing manifest would not be proof
- * enough: it may be damaged, or on other nodes.
+ * Deletes the archive objects of deleted partitions in the background, so that deleting a topic
+ * does not depend on the archive. A deleted partition leaves a tombstone in the store. A missing
+ * manifest would not be enough proof of deletion, because the manifest may be damaged or on other
+ * nodes.
  *
- * <p>With the replicated store, each partition of a topic that has several also leaves one. It
- * proves the deletion of the whole incarnation to a Raft group that has lost it in a recovery.
+ * <p>With the replicated store, every partition of a multi-partition topic also leaves a tombstone.
+ * If a Raft group loses the topic's deletion in a recovery, the tombstone proves that the whole
+ * incarnation was deleted.
  */
 public final class Tombstones {
   private final NodeArchive archive;
   private final PersistenceIdPurge purge;
-  private Set<String> seen = Set.of(); // by the previous sweep
+  private Set<String> seen = Set.of(); // the IDs that the previous sweep saw
 
   public Tombstones(NodeArchive archive, PersistenceIdPurge purge) {
     this.archive = archive;
@@ -64,11 +66,11 @@ public final class Tombstones {
 
   /**
    * Deletes the objects of all partitions that have a tombstone and no manifest. A tombstone is
-   * removed by its second sweep, because an upload may have been in progress during the first.
-   * Calls must not overlap.
+   * removed only by the second sweep that sees it, because an upload may have been in progress
+   * during the first. Calls must not overlap.
    *
    * @param persistenceIds the tombstones to sweep, and all manifests of their shards
-   * @return fails if the archive does
+   * @return a stage that fails if an archive request fails
    */
   public CompletionStage<Done> sweep(List<String> persistenceIds) {
     Set<String> all = new HashSet<>(persistenceIds);
@@ -79,7 +81,7 @@ public final class Tombstones {
     for (String each : persistenceIds) {
       PartitionId id = PartitionId.isTombstone(each) ? PartitionId.of(each) : null;
       if (id != null && all.contains(id.manifestPersistenceId())) {
-        String manifest = id.manifestPersistenceId(); // the count restarts once it is purged
+        String manifest = id.manifestPersistenceId(); // its purge restarts the sweep count
         swept =
             swept
                 .thenRun(() -> now.add(manifest))
@@ -95,7 +97,10 @@ public final class Tombstones {
     return swept;
   }
 
-  /** Ignores a failure, because the next sweep of the shard's leader repeats it. */
+  /**
+   * Removes a tombstone if it is due. Ignores a failure, because the shard's leader retries in its
+   * next sweep.
+   */
   private CompletionStage<Done> removeIf(boolean isDue, String tombstone) {
     return isDue
         ? purge.purge(tombstone).exceptionally(failure -> Done.getInstance())

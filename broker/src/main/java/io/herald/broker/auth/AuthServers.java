@@ -64,7 +64,10 @@ public final class AuthServers implements AutoCloseable {
   private final HttpClient http;
   private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUERIES_MAX);
 
-  /** The pending queries. Queued tasks do not refer to them, so canceling one frees its secret. */
+  /**
+   * The pending queries. Queued tasks look up their query here instead of referencing it, so
+   * canceling a query frees its secret immediately.
+   */
   private final Map<CompletableFuture<AuthGrant>, AuthQuery> pendingQueries =
       new ConcurrentHashMap<>();
 

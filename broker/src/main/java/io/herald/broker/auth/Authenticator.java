@@ -42,7 +42,7 @@ public final class Authenticator implements AutoCloseable {
     this.servers = servers;
   }
 
-  /** An authenticator without sources, for ports that admit every client. */
+  /** An authenticator with no callers file or auth servers, for ports that admit every client. */
   public static Authenticator none() {
     return new Authenticator(Optional.empty(), Optional.empty());
   }
@@ -70,7 +70,10 @@ public final class Authenticator implements AutoCloseable {
     }
   }
 
-  /** Runs a listener after each reload, so that it can end what is no longer allowed. */
+  /**
+   * Registers a listener that runs after each reload, so that it can end any access that has been
+   * revoked.
+   */
   public void addReloadListener(Runnable listener) {
     reloadListeners.add(listener);
   }
@@ -98,7 +101,10 @@ public final class Authenticator implements AutoCloseable {
     return servers.isPresent();
   }
 
-  /** Whether NSQ clients must authenticate. As with nsqd, auth servers alone leave HTTP open. */
+  /**
+   * Whether NSQ clients must authenticate. As in nsqd, configuring only auth servers protects TCP
+   * but not HTTP.
+   */
   public boolean protectsTcp() {
     return file.isPresent() || servers.isPresent();
   }
@@ -122,8 +128,8 @@ public final class Authenticator implements AutoCloseable {
 
   /**
    * Asks the auth servers about a client that is not {@link #listed}; see {@link
-   * AuthServers#query}. Empty if there are none, or if the secret is a Herald token, which must
-   * stay revoked and must not reach another system.
+   * AuthServers#query}. Returns empty if there are no auth servers, or if the secret is a Herald
+   * token: an unlisted token must stay revoked and must not be sent to another system.
    */
   public Optional<CompletableFuture<AuthGrant>> query(Credentials credentials) {
     if (file.isPresent() && BearerToken.hasPrefix(credentials.token())) {

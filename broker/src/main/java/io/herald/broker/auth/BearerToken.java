@@ -8,11 +8,10 @@ import java.util.Base64;
 import java.util.HexFormat;
 
 /**
- * Bearer tokens of 256 random bits. The file holds only their SHA-256: a slow password hash would
- * gain nothing, because 256 random bits cannot be guessed.
+ * Bearer tokens of 256 random bits. The callers file contains only their SHA-256 hashes. A slow
+ * password hash would gain nothing, because 256 random bits cannot be guessed.
  */
 public final class BearerToken {
-  /** The prefix of every hash. */
   public static final String HASH_PREFIX = "sha256:";
 
   /** A prefix that lets secret scanners recognize leaked tokens. */

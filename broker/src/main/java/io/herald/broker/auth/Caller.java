@@ -8,12 +8,13 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * An authenticated client and its permissions. Every port asks this class whether an operation is
- * allowed, whether the permissions come from the callers file or from an auth server.
+ * An authenticated client and its permissions. Every port uses this class to authorize operations,
+ * regardless of whether the permissions come from the callers file or from an auth server.
  *
  * @param name the name in the audit log and in statistics; may be empty
  * @param permissions the caller may do anything that any of them allows
- * @param isLimited whether it is limited to some topics, and so has no access to the node itself
+ * @param isLimited whether the caller is limited to some topics, and so has no access to the node
+ *     itself
  */
 public record Caller(String name, List<Permission> permissions, boolean isLimited) {
   /** The caller used when authentication is disabled. */

@@ -56,7 +56,10 @@ public final class CallerFile {
     return callers.checksum();
   }
 
-  /** Whether the file has become unreadable or invalid, so that older callers are in effect. */
+  /**
+   * Whether the file has become unreadable or invalid, so that its last valid content is still in
+   * effect.
+   */
   public boolean isUnusable() {
     return isUnusable;
   }

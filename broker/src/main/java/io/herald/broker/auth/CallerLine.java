@@ -36,7 +36,8 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   private static final int FIELDS_MIN = 3;
 
   /**
-   * A comma outside of braces and brackets. No topic name has one, so it can only be a separator.
+   * Matches a comma outside of braces and brackets. Topic names cannot contain commas, so such a
+   * comma must be a separator.
    */
   private static final Pattern TOPIC_SEPARATOR = Pattern.compile("\\s*,(?!\\d*}|[^\\[]*])\\s*");
 

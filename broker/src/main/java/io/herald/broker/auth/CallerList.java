@@ -48,8 +48,8 @@ public final class CallerList {
   }
 
   /**
-   * The owner of a certificate; a distinguished name match takes precedence over a common name
-   * match.
+   * The caller that a certificate's subject identifies. A match on the distinguished name takes
+   * precedence over a match on the common name.
    */
   public Optional<Caller> ofSubject(X500Principal subject) {
     Caller whole = byDistinguishedName.get(CertificateSubject.distinguishedName(subject));

@@ -33,16 +33,16 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 
 /**
- * Reports {@link DiskPressure} to the partitions on a disk that has less than its {@link
- * DiskReserve}. It raises the pressure one step at a time, and within a step by age, so that all
- * topics on that disk give up their oldest segments first and no more than necessary. When no
- * partition's plan can free space, it rejects publishes, unless the topics can fail over to
- * replicas that have space.
+ * Frees disk space when less than the {@link DiskReserve} is left, by reporting {@link
+ * DiskPressure} to the partitions on that disk. The keeper raises the pressure one step at a time,
+ * and within a step goes from older to newer segments, so that the topics on the disk lose their
+ * oldest segments first and no more than necessary. When no partition can free space, the keeper
+ * rejects publishes, unless the topics can fail over to replicas that have space.
  *
- * <p>The keeper first waits for compression and for passivated partitions to start, and after
- * evictions for uploads. Meanwhile, publishes wait too, which slows publishers down to that speed.
- * After {@link #DELAY_MAX}, they may use the reserve instead, and deletion follows when that is
- * exhausted.
+ * <p>The keeper first waits for compression to finish and for passivated partitions to start. After
+ * evictions, it also waits for uploads. Publishes are delayed meanwhile, which throttles publishers
+ * to the rate at which space is freed. After {@link #DELAY_MAX}, publishes may use the reserve
+ * instead, and deletion starts when the reserve is exhausted.
  *
  * <pre>
  * IDLE ──low on space──► ASKING ──reclaimable──► FREEING ──freed──► (check again)
@@ -69,13 +69,13 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       implements Command {}
 
   /**
-   * The result of a partition's plan.
+   * A partition's report on the space that it has freed and could still free.
    *
-   * @param messageBytes the size of the messages that no longer exist anywhere
+   * @param messageBytes the size of the deleted messages of which no copy remains
    * @param diskBytes the space that was freed on each replica
    * @param isUploading whether the partition is archiving a segment, which frees space soon
    * @param isSealing whether it is sealing a segment, after which it may be able to free more
-   * @param reclaimable what a higher pressure would free
+   * @param reclaimable the space that a higher pressure would free
    */
   public record Report(
       int round,
@@ -139,8 +139,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private static final Duration PAUSE = Duration.ofMillis(250);
 
   /**
-   * Delay between rounds while compression or uploads are running, and between rounds that writes
-   * trigger in vain.
+   * Delay between rounds while compression or uploads are running. Also limits how often writes can
+   * trigger a round that frees nothing.
    */
   private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
 
@@ -163,7 +163,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       new HashMap<>();
   private final Queue<Candidate> candidates = new PriorityQueue<>(LOWEST_PRESSURE_FIRST);
   private final Set<Attempt> fruitless = new HashSet<>(); // since the keeper was last idle
-  private Step step = Step.LOW; // of this round
+  private Step step = Step.LOW; // the step of the current round
   private Phase phase = Phase.IDLE;
   private int round;
   private int missingAnswers;
@@ -171,7 +171,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private int fruitlessRounds;
   private boolean isUploading;
   private boolean isSealing;
-  private boolean isDelayOver; // until the reserve is free again
+  private boolean isDelayOver; // stays set until the reserve is free again
   private boolean isFailedOver;
   private boolean isMoveLate;
   private final LogLimit deletionLines = new LogLimit(LOG_INTERVAL);
@@ -252,7 +252,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void look() {
     reserve.prepareIfLow();
-    // Read first: if compression ends in between, the space that it has freed must count.
+    // Read before the free space, so that space freed by a compression that ends between
+    // the two reads is not missed.
     boolean isCompressing = reserve.isCompressing();
     boolean isDone = reserve.low().isEmpty();
     if (isDone || reserve.isAmple()) {
@@ -285,7 +286,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     return disks.stream().filter(each -> reserve.stores(each.node(), key)).findFirst();
   }
 
-  /** Whether finished messages can be kept for now, because no publish would be rejected. */
+  /** Whether deleting finished messages can be postponed without rejecting any publish. */
   private boolean mayWait() {
     return !isDelayOver || rejecting().isEmpty();
   }
@@ -315,7 +316,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     timers.startSingleTimer(AskAgain.INSTANCE, duration);
   }
 
-  /** Finishes while space is still low. Otherwise, every write would start another round. */
+  /**
+   * Ends the attempt while space is still low, and pauses briefly so that not every write starts
+   * another round.
+   */
   private void rest() {
     timers.startSingleTimer(Rested.INSTANCE, SHORT_PAUSE);
     finish();
@@ -381,7 +385,10 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     }
   }
 
-  /** Drops candidates until the first one is worth trying, and returns the disk that it helps. */
+  /**
+   * Discards candidates until the first in the queue is worth trying, and returns the disk on which
+   * it would free space.
+   */
   private Optional<Level> nextDisk() {
     List<Level> low = reserve.low();
     Set<String> rejecting = rejecting();
@@ -398,8 +405,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   /**
-   * Reports the lowest pressure of a step that restores a disk's reserve, to the partitions it
-   * affects.
+   * Finds the lowest pressure within a step that would restore a disk's reserve, and sends it to
+   * the affected partitions.
    */
   private void raisePressure(Step next, Level disk) {
     Set<ActorRef<PartitionProtocol.Command>> affected = new HashSet<>();
@@ -418,7 +425,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       }
     } while (left > 0 && !candidates.isEmpty() && candidates.element().space().step() == next);
     candidates.addAll(elsewhere);
-    affected.forEach(each -> fruitless.add(new Attempt(each, next))); // until it reports otherwise
+    affected.forEach(each -> fruitless.add(new Attempt(each, next))); // until it frees space
     if (next != Step.EVICT && next != Step.SEAL) {
       logDeletion(disk);
     }
@@ -455,7 +462,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     decide(isFull, isExhausted && (!isFailedOver || isMoveLate));
     if (isMoving && !isMoveLate) {
       endDelay();
-      phase = Phase.IDLE; // partitions keep waiting, and pass their publishes to the next owner
+      phase = Phase.IDLE; // partitions keep waiting, and pass their publishes to the next leader
     } else {
       release();
     }
@@ -464,7 +471,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void decide(boolean isFull, boolean refuses) {
     boolean wasFull = reserve.trouble() != null;
     Set<String> before = reserve.refusals().keySet();
-    reserve.set(isFull, refuses); // with the current free space
+    reserve.set(isFull, refuses); // also refreshes the free space in the error texts
     if (isFull == wasFull && reserve.refusals().keySet().equals(before)) {
       return;
     }

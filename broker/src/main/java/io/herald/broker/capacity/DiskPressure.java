@@ -2,9 +2,10 @@ package io.herald.broker.capacity;
 
 /**
  * How urgently a partition must free disk space. {@link DiskKeeper} raises the pressure until
- * enough is free, and {@code SegmentPlanner} decides what follows from it.
+ * enough is free, and {@code SegmentPlanner} decides which actions the pressure requires.
  *
- * @param untilMillis only segments written until then are evicted or deleted; epoch milliseconds
+ * @param untilMillis only segments written up to this time are evicted or deleted; epoch
+ *     milliseconds
  * @param missingBytes compaction stops when it has freed this much
  */
 public record DiskPressure(Step step, long untilMillis, long missingBytes) {

@@ -25,8 +25,9 @@ import java.util.stream.Stream;
  * messages. {@link DiskKeeper} frees space when the disk is filling up.
  *
  * <p>With replication, low space on {@link PeerDisks} also causes messages to be deleted and
- * publishes to be rejected, but only in the partitions that have a replica on that disk. Every key
- * here is of a topic or partition that runs on this node, and is therefore on its disk.
+ * publishes to be rejected, but only in the partitions that have a replica on that disk. Every
+ * {@code key} parameter identifies a topic or partition that runs on this node, and is therefore
+ * stored on the local disk.
  *
  * <p>Thread-safe.
  */
@@ -38,7 +39,10 @@ public final class DiskReserve {
   private static final int SEGMENTS_MIN = 32;
   private static final int MANY_PARTITIONS = 1_000;
 
-  /** A disk that limits the retention is low again and again. */
+  /**
+   * How long a disk counts as recently low on space. A disk that is too small for the configured
+   * retention runs low repeatedly.
+   */
   private static final long RECENT_NANOS = Duration.ofHours(1).toNanos();
 
   /** Whether a partition's messages fit on the disk. */
@@ -65,7 +69,7 @@ public final class DiskReserve {
   private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // by node
   private volatile boolean delaysWrites;
   private volatile String trouble;
-  private volatile Map<String, String> refusals = Map.of(); // by node, this one first
+  private volatile Map<String, String> refusals = Map.of(); // by node, local node first
 
   /**
    * Creates the reserve for a disk.
@@ -90,8 +94,9 @@ public final class DiskReserve {
   }
 
   /**
-   * The size below which one of this many partitions need not run to free space. Thousands of tiny
-   * ones would fill the heap, and together free less than a quarter of the reserve.
+   * The size below which a partition is not worth starting just to free space, given the number of
+   * partitions. Starting thousands of tiny partitions would fill the heap, and together they would
+   * free less than a quarter of the reserve.
    */
   public long negligibleBytes(int partitions) {
     return partitions < MANY_PARTITIONS ? 0 : reserve / 4 / partitions;
@@ -107,12 +112,15 @@ public final class DiskReserve {
     low().forEach(each -> lowNanos.put(each.node(), now));
   }
 
-  /** Whether any disk has been low. */
+  /** Whether any disk has been low on space within the last hour. */
   public boolean wasLowRecently() {
     return recentlyLow().findAny().isPresent();
   }
 
-  /** Whether a partition must run if it can free space, because one of its disks has been low. */
+  /**
+   * Whether one of a partition's disks has recently been low on space. If so, the partition must
+   * run if it can free any.
+   */
   public boolean wasLowRecently(TopicOrPartition key) {
     return recentlyLow().anyMatch(node -> stores(node, key));
   }
@@ -146,7 +154,10 @@ public final class DiskReserve {
     return trouble;
   }
 
-  /** Why a topic or partition accepts no publishes because of one of its disks; usually null. */
+  /**
+   * Why a topic or partition rejects publishes because of one of its disks; null if it accepts
+   * them.
+   */
   public String refusal(TopicOrPartition key) {
     Map<String, String> all = refusals;
     return all.isEmpty()
@@ -173,8 +184,9 @@ public final class DiskReserve {
     List<Level> disks = needed();
     long aboveReserve = disks.get(0).freeBytes() - reserve - bytes;
     long spare = Math.min(aboveReserve, tightest(disks.stream()).writableBytes() - bytes);
-    // Only a fraction, because other writers share the disk and recent writes may still be in the
-    // page cache. All partitions use it, so every disk must have the space.
+    // Allow only a fraction of the spare space, because other writers share the disk and
+    // recent writes may still be in the page cache. All partitions share the allowance,
+    // so every disk must have the space.
     allowance.set(Math.max(0, spare / 8));
     if (tightest(neededBy(key, disks)).writableBytes() < bytes) {
       return Room.NONE;
@@ -183,8 +195,8 @@ public final class DiskReserve {
   }
 
   /**
-   * Whether a consumer's progress depends on an append, and a batch of this size that starts with
-   * it fits, if need be in the reserve.
+   * Whether an append is internal, so that a consumer's progress depends on it, and a batch of this
+   * size that starts with the append fits on the disks, using the reserve if necessary.
    */
   public boolean hasRoomForProgress(
       TopicOrPartition key, PartitionProtocol.Append append, long bytes) {
@@ -198,8 +210,9 @@ public final class DiskReserve {
   }
 
   /**
-   * How much a compaction may write. With replication, its copy is stored twice for a while, and
-   * channels need the other half.
+   * How many bytes a compaction may write: a quarter of the free space. With replication, the
+   * compacted copy is temporarily stored twice, and the other half of the space is left for
+   * channels.
    */
   public long copyBytesMax(TopicOrPartition key) {
     return lowest(key, Level::freeBytes) / 4;
@@ -212,7 +225,8 @@ public final class DiskReserve {
 
   /** Whether compression may soon free space on a disk that is low. */
   boolean isCompressing() {
-    // Publishes do not wait for an optional replica, so its time is over once it is full.
+    // Publishes do not wait for an optional replica, so once its disk is full, its
+    // compression is no longer worth waiting for.
     Stream<Level> withRoom = others.all().stream().filter(other -> !other.isExhausted());
     return (isLow() && disk.compression().isPending())
         || Stream.concat(others.needed().stream(), withRoom)
@@ -265,8 +279,8 @@ public final class DiskReserve {
   }
 
   /**
-   * If space is low, starts compression without its usual delay and aborts running backups, because
-   * neither compression nor deletion frees anything on this disk while they run.
+   * If space is low, starts compression without its usual delay. Also aborts running backups,
+   * because neither compression nor deletion frees any space on this disk during a backup.
    */
   void prepareIfLow() {
     if (isLow()) {

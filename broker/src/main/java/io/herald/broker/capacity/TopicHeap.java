@@ -28,9 +28,9 @@ import org.slf4j.LoggerFactory;
  * unused, and clients can create any number of them. Without a limit, they could fill the heap and
  * crash the node, and crash it again whenever it starts and opens them all.
  *
- * <p>A topic is charged as if it were running even while it is passivated, so it never needs memory
- * to start. A {@code Topic} reserves heap before it grows. With a shared store, it reserves on its
- * own node even though its partitions can run on any node, because they are spread evenly.
+ * <p>A passivated topic is charged as if it were running, so restarting it never needs more budget.
+ * A {@code Topic} reserves heap before it grows. With a shared store, it reserves the heap on its
+ * own node. Its partitions can run on any node, but this evens out because they are spread evenly.
  * Thread-safe.
  */
 public final class TopicHeap {
@@ -43,7 +43,10 @@ public final class TopicHeap {
   /** Measured heap size of a channel that has delivered messages, per partition. */
   static final long CHANNEL_BYTES = 18 << 10;
 
-  /** Recounts become rarer with every this many topics, because they take longer. */
+  /**
+   * The interval between recounts grows by one step for each 5,000 topics, because a recount takes
+   * longer with more topics.
+   */
   private static final int TOPICS_PER_RECOUNT = 5_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(TopicHeap.class);
@@ -58,17 +61,17 @@ public final class TopicHeap {
   private static final long COUNT_AGE_NANOS_MAX = Duration.ofSeconds(1).toNanos();
 
   /**
-   * Lifetime of a grant. By then, the topic or channel either appears in the counters or runs on
-   * other nodes.
+   * Lifetime of a grant. By the time it expires, the topic or channel either appears in this node's
+   * statistics or runs on other nodes.
    */
   private static final long GRANT_NANOS = Duration.ofSeconds(10).toNanos();
 
   private final BrokerStats stats;
   private final HeapBudget budget;
   private final int weight;
-  private final Map<TopicName, Long> counted = new HashMap<>(); // charged to the budget
+  private final Map<TopicName, Long> counted = new HashMap<>(); // bytes charged to the budget
 
-  /** By topic, and then by channel; the empty key stands for the partitions themselves. */
+  /** The grants by topic and then by channel; the empty key stands for the topic's partitions. */
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
 
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
@@ -95,9 +98,11 @@ public final class TopicHeap {
   }
 
   /**
-   * Reserves heap for stored topics that may not be in the counters yet, until the next call.
+   * Reserves heap for stored topics that may not appear in the statistics yet. Replaces the
+   * reservation of the previous call.
    *
-   * @param persistenceIds the logs of everything that this node leads; empty once it has loaded
+   * @param persistenceIds the logs of everything that this node leads; empty once the node has
+   *     loaded its topics
    */
   public synchronized void loading(Collection<String> persistenceIds) {
     if (!loading.isEmpty() || !persistenceIds.isEmpty()) {
@@ -122,7 +127,7 @@ public final class TopicHeap {
    * Reserves heap for a new or growing topic. Repeating a pending request reserves nothing more.
    *
    * @param partitions number of new partitions
-   * @param channels the number of partitions in which each of these channels is new
+   * @param channels for each channel, the number of partitions to which it is being added
    * @return the error for the client, with advice for the operator; null if there was enough heap
    */
   public String refusal(TopicName topic, long partitions, Map<ChannelName, Long> channels) {
@@ -153,7 +158,10 @@ public final class TopicHeap {
     return refusal;
   }
 
-  /** Reserves heap at this {@code NodeClock.monotonicNanos()}; false if there is not enough. */
+  /**
+   * Reserves heap, or returns false if there is not enough. {@code now} is from {@code
+   * NodeClock.monotonicNanos()}.
+   */
   synchronized boolean take(
       TopicName topic, long partitions, Map<ChannelName, Long> channels, long now) {
     Map<Optional<ChannelName>, Long> added = new HashMap<>();
@@ -237,11 +245,14 @@ public final class TopicHeap {
     if (grants.containsKey(topic)) {
       grants.get(topic).remove(Optional.of(channel));
     }
-    loading.remove(topic); // it has started, and its stored size is outdated
+    loading.remove(topic); // the topic has started, and its stored size is outdated
     count(topic);
   }
 
-  /** The heap for what this node has of a topic, and for what is about to start. */
+  /**
+   * The heap needed for a topic's partitions and channels on this node, including those about to
+   * start.
+   */
   private long bytes(TopicName name, Map<Optional<ChannelName>, Grant> granted) {
     TopicStats topic = stats.topics().get(name);
     long bytes = partitions(topic, Optional.empty()) * PARTITION_BYTES;

@@ -37,10 +37,12 @@ final class BatchSource {
    */
   private static final int AHEAD_BYTES = 64 * 1024;
 
-  /** How much of a large batch is kept while the budget is low. The rest is read again. */
+  /**
+   * How much of a large batch is kept while the memory budget is low. The rest is read again later.
+   */
   private static final int KEPT_BYTES = 2 * AHEAD_BYTES;
 
-  /** A read from the store may take the free part of the budget, divided by this number. */
+  /** One read from the store may use at most the free memory budget divided by this number. */
   private static final int READS_PER_BUDGET = 32;
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
@@ -56,7 +58,7 @@ final class BatchSource {
   private final ChannelLedger ledger;
   private final Restores restores;
   private final ForeignMessages foreign;
-  private OffsetRanges imported = OffsetRanges.EMPTY; // for other channels; outlasts a restart
+  private OffsetRanges imported = OffsetRanges.EMPTY; // for other channels; survives restarts
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
@@ -75,7 +77,7 @@ final class BatchSource {
   private boolean isLastReadEmpty;
   private boolean isFromArchive;
   private boolean isLate; // the last read has failed, or is taking too long
-  private boolean awaitsAge; // until a batch arrives, which can take several requests
+  private boolean awaitsAge; // waiting for a batch to check its age; may take several reads
   private long pulls;
 
   BatchSource(
@@ -111,7 +113,7 @@ final class BatchSource {
     return added;
   }
 
-  /** Makes previously published messages readable to the channel. */
+  /** Makes previously published messages readable, and returns how many are for this channel. */
   long makeReadable(ChannelProtocol.ReadableTo readable, long foreignCount) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     deferred.exclude(ledger.cancelledUnread());
@@ -161,13 +163,16 @@ final class BatchSource {
     return lost.isEmpty() ? 0 : lost.without(foreign()).offsetCount();
   }
 
-  /** Forgets what was read of the offsets that the ledger has just been told are lost. */
+  /**
+   * Discards the buffered batches and deferral counts after offsets have been declared lost in the
+   * ledger.
+   */
   void offsetsLost() {
     deferred.exclude(ledger.lost());
     clear();
   }
 
-  /** Skips lost offsets at the read position, which needs no read and no consumer. */
+  /** Skips lost offsets at the read position. This requires neither a read nor a ready consumer. */
   void skipLost() {
     OffsetRanges lost = ledger.lost();
     if (!lost.isEmpty() && lost.contains(ledger.readOffset())) {
@@ -219,7 +224,10 @@ final class BatchSource {
     return ledger.readOffset() < readableTo;
   }
 
-  /** Whether the next unread message cannot be read at the moment, so nothing may wait for it. */
+  /**
+   * Whether the next unread message cannot be read at the moment. If so, other deliveries must not
+   * wait for it.
+   */
   boolean isStalled() {
     return isLate && batches.isEmpty();
   }
@@ -293,7 +301,7 @@ final class BatchSource {
     }
     if (countedBytes > 0 && !budget.fits(0)) {
       clear();
-      // If no ready consumer accepts them, rereading would not help.
+      // Retry later, but only if a ready consumer would accept the discarded messages.
       if (ledger.wantsUnread() && !context.work().isOver()) {
         pause();
       }
@@ -348,7 +356,7 @@ final class BatchSource {
   private void lose(long upTo) {
     long end = Math.min(upTo, readableTo);
     long lost = restores.count(ledger.readOffset(), end);
-    if (lost > 0) { // an operator knows about these
+    if (lost > 0) { // do not report offsets that have already been declared lost
       lost -= ledger.lost().within(ledger.readOffset(), end).offsetCount();
     }
     if (lost > 0) {
@@ -358,18 +366,19 @@ final class BatchSource {
   }
 
   /**
-   * Requests more messages if there is capacity and none are in memory. When streaming, the next
-   * batches are prefetched while the last one is being delivered, so that consumers do not wait.
+   * Requests more messages if consumers have capacity and no messages are in memory. When
+   * streaming, the next batches are prefetched while the last one is being delivered, so that
+   * consumers do not wait.
    *
-   * @param isAgeWanted whether to read even without capacity, to check whether the next message has
-   *     expired
+   * @param isAgeWanted whether to read even if no consumer has capacity, to check whether the next
+   *     message has expired
    */
   void readAhead(boolean isAgeWanted) {
     countHeld();
     awaitsAge = (awaitsAge || isAgeWanted) && batches.isEmpty();
     boolean isNeeded =
         batches.isEmpty()
-            ? ledger.wantsUnread() || awaitsAge || isLate // consumers return only after a success
+            ? ledger.wantsUnread() || awaitsAge || isLate // a failed read is retried without RDY
             : reading != null && batches.size() == 1 && !isBudgetLow(heldBytes);
     if (isAsking || !hasUnread() || !isNeeded) {
       return;

@@ -45,8 +45,9 @@ record ChannelContext(
   }
 
   /**
-   * Counts messages that leave the channel unprocessed. An ephemeral channel, such as that of
-   * {@code herald tail}, is expected to skip some.
+   * Counts messages that leave the channel unprocessed. Filtered and removed messages are not
+   * counted for an ephemeral channel, such as the one that {@code herald tail} uses, because it is
+   * expected to skip some.
    */
   void discarded(Discards.Reason reason, long count) {
     boolean isChosen = reason == Discards.Reason.FILTERED || reason == Discards.Reason.REMOVED;
@@ -93,7 +94,7 @@ record ChannelContext(
     }
   }
 
-  /** Continues after the messages that are in the channel's mailbox. */
+  /** Runs {@code next} in the channel's actor, after the messages already in its mailbox. */
   void later(Runnable next) {
     pending.incrementAndGet();
     actor.getSelf().tell(resumed(next));

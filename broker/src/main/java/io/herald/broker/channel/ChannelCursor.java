@@ -35,9 +35,9 @@ import java.util.function.Consumer;
  * time. For a volatile channel nothing is stored, and flushes succeed immediately. Runs in its
  * {@link Channel}. A channel that has never had a message stores nothing.
  *
- * <p>A write is valid only if this node still owns the partition when it completes, because another
- * node may have loaded the cursor in the meantime. While ownership is uncertain, changes are held
- * back.
+ * <p>A write is valid only if this node still leads the partition when the write completes, because
+ * another node may have loaded the cursor in the meantime. While leadership is uncertain, changes
+ * are not flushed.
  */
 final class ChannelCursor {
   record Answered(EventKeeper.Reply<CursorState> reply) implements ChannelProtocol.Command {}
@@ -49,7 +49,10 @@ final class ChannelCursor {
   private static final SnapshotSchedule<CursorEvent, CursorState> SNAPSHOTS =
       new SnapshotSchedule<>(1000, CursorEvent::entryCount, CursorState::entryCount);
 
-  /** A flush with more ranges of one kind is split, because it might not fit in a single write. */
+  /**
+   * Maximum number of offset ranges of one kind per write. A larger flush is split, because it
+   * might not fit in a single write.
+   */
   private static final int WRITE_RANGES_MAX = 50_000;
 
   /** If progress cannot be stored for this long, the partition may be about to move. */
@@ -68,11 +71,11 @@ final class ChannelCursor {
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
   private CursorState opened;
-  private CursorState unstored; // the state without events; null once there may be any
+  private CursorState unstored; // the initial state; null once any event may have been stored
   private long tail;
   private boolean isFlushing;
-  private boolean hasPartFailed; // of the flush in progress
-  private long unstoredSince; // set while flushes fail or are slow; 0 = the last flush succeeded
+  private boolean hasPartFailed; // whether one write of the current flush has failed
+  private long unstoredSince; // start of the failing or running flush; 0 after a success
   private boolean isFlushScheduled;
   private boolean isSeeking;
 
@@ -127,11 +130,11 @@ final class ChannelCursor {
     return wasOpen ? null : opened;
   }
 
-  @SuppressWarnings("ReferenceEquality") // any event or snapshot gives another instance
+  @SuppressWarnings("ReferenceEquality") // recovering any event or snapshot creates a new instance
   private void recovered() {
     CursorState state = kept.state();
     unstored = state == unstored ? unstored : null;
-    if (start.replayedTo() > state.replayedTo()) { // the manifest has only the start offset
+    if (start.replayedTo() > state.replayedTo()) { // not in the manifest, so store it here
       open(start);
     } else if (state.readTo() > tail) {
       // A power failure lost messages that this cursor had already read. New messages reuse their
@@ -158,7 +161,10 @@ final class ChannelCursor {
     kept.persist(List.of(event), onPersisted, onFailed);
   }
 
-  /** Creates the log if there is none. Later, the disk may be too full to drain the backlog. */
+  /**
+   * Creates the cursor's log if it does not exist yet. If this were left until consumers drain the
+   * backlog, the disk might be too full by then.
+   */
   void prepareForBacklog() {
     if (unstored != null && kept != null && ownership.isValid()) {
       append(start, () -> {}, () -> {});
@@ -171,8 +177,8 @@ final class ChannelCursor {
   }
 
   /**
-   * Schedules a flush if something has changed and none is scheduled. If messages wait for the
-   * flush, it starts at once, unless the last one has failed.
+   * Schedules a flush if something has changed and none is scheduled. If ordered messages are
+   * waiting for the flush, it starts immediately, unless the previous flush failed.
    */
   void scheduleFlush(ChannelLedger ledger) {
     if (unstoredSince == 0 && ledger.order().isFlushAwaited()) {
@@ -251,7 +257,9 @@ final class ChannelCursor {
     flush(ledger);
   }
 
-  /** Makes the flushes so far as durable as a publish. They are otherwise fsynced later. */
+  /**
+   * Makes all flushes so far as durable as a publish. Without this call, they are fsynced later.
+   */
   void sync(Runnable onSynced, Runnable onFailed) {
     if (kept == null || !ownership.isValid()) {
       onSynced.run();
@@ -261,8 +269,9 @@ final class ChannelCursor {
   }
 
   /**
-   * Whether messages may be delivered. After a failover, the new owner would redeliver any messages
-   * that were finished here but not stored as finished.
+   * Whether messages may be delivered: not while leadership is uncertain or flushes are late. After
+   * a failover, the new leader would redeliver any messages that were finished here but not stored
+   * as finished.
    */
   boolean mayDeliver() {
     return ownership.epoch() == 0
@@ -295,7 +304,7 @@ final class ChannelCursor {
     return kept == null ? CursorState.Seeks.NONE : kept.state().seeks();
   }
 
-  /** Whether a write is in progress, or has failed and may still arrive. */
+  /** Whether a write is in progress, or has failed but may still reach the store. */
   boolean isWriting() {
     return kept != null && (kept.isWriting() || kept.isInDoubt());
   }
@@ -306,8 +315,8 @@ final class ChannelCursor {
   }
 
   /**
-   * Moves the channel. Flushes are suspended in the meantime, because they would restore the old
-   * position. A write that may have failed is retried until it is confirmed.
+   * Stores a new position for the channel. Flushes are suspended in the meantime, because they
+   * would restore the old position. A write that may have failed is retried until it is confirmed.
    *
    * @param done receives the result
    */

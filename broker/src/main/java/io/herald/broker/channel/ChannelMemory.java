@@ -25,25 +25,27 @@ final class ChannelMemory {
   private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
 
   /**
-   * Allowance for the arrays of a channel in which no message waits. They are not charged, so that
-   * they do not limit other channels.
+   * Allowance for the arrays of a channel that has no waiting messages. Usage below this size is
+   * not charged to the budget, so that it does not limit other channels.
    */
   private static final int IDLE_BYTES = 8 << 10;
 
-  /** The number of waiting messages that fit in that allowance. */
+  /** The number of waiting messages that fit in {@code IDLE_BYTES}. */
   private static final int IDLE_MESSAGES = 64;
 
   /**
-   * Ordered channels stop reading ahead at this usage, just before all channels come under
-   * pressure.
+   * Ordered channels stop reading ahead at this budget usage, just below the point at which memory
+   * pressure starts to limit all channels.
    */
   private final long readAheadBytes = HeapBudget.CHANNELS.bytesMax() / 32 * 15;
 
-  /** The channels of this process that are charged, so that a warning can name the largest. */
+  /**
+   * The channels in this process that have memory charged, so that a warning can name the largest.
+   */
   private static final NodeRuntime.Local<Set<ChannelMemory>> CHARGED =
       new NodeRuntime.Local<>(ConcurrentHashMap::newKeySet);
 
-  /** What a channel mostly holds, and how an operator releases it. */
+  /** What uses most of a channel's memory, with advice on how an operator can free it. */
   private enum Content {
     BLOCKED("blocked keys. Retry or skip their messages with \"herald channel unblock\""),
     WAITING_FOR_KEY(
@@ -60,7 +62,10 @@ final class ChannelMemory {
     }
   }
 
-  /** A message that waits for its key is only an offset, and about this many times smaller. */
+  /**
+   * A message that waits for its key is tracked as just an offset, so about this many of them use
+   * the memory of one fully tracked message.
+   */
   private static final int OFFSETS_PER_MESSAGE = 16;
 
   private final ChannelContext context;
@@ -151,16 +156,16 @@ final class ChannelMemory {
   }
 
   /**
-   * Whether new messages are waiting for memory. The channel is not notified when other channels
-   * release it.
+   * Whether new messages are waiting for memory. If so, the channel must poll, because it is not
+   * notified when other channels release memory.
    */
   boolean isHolding() {
     return isHolding || ledger.order().isLimitReached();
   }
 
   /**
-   * Whether the channel must keep running so that its memory stays charged. Otherwise, any number
-   * of channels could fill the budget in turn, and then all start again.
+   * Whether the channel must not be passivated, so that its memory stays charged. Otherwise, any
+   * number of channels could each fill the budget and be passivated, and then all restart at once.
    */
   boolean mustStayCharged() {
     return ledger.waitingCount() > IDLE_MESSAGES;
@@ -199,7 +204,10 @@ final class ChannelMemory {
     }
   }
 
-  /** Names what a topic uses its memory for. The rest is charged by {@link TimelineRecorder}. */
+  /**
+   * Describes what a topic uses its memory for. Memory not charged by its channels is charged by
+   * {@link TimelineRecorder}.
+   */
   private static String advice(HeapBudget topic) {
     List<ChannelMemory> channels =
         CHARGED.get().stream().filter(each -> each.budget.owner().equals(topic.owner())).toList();

@@ -12,9 +12,10 @@ import java.time.Duration;
 import java.util.stream.LongStream;
 
 /**
- * Rereads messages for {@link KeyOrder}, which holds only their offsets: to learn their keys after
- * recovery or a change of the setting, and to expire those that are blocked, or wait for their key
- * or the delay of a REQ. It does not retain message bodies. Runs in its {@link Channel}.
+ * Rereads messages for {@link KeyOrder}, which tracks only their offsets. There are two reasons to
+ * reread: to find the messages' keys after recovery or a change of the ordering setting, and to
+ * expire messages that are blocked, waiting for their key or waiting out a REQ delay. Does not
+ * retain message bodies. Runs in its {@link Channel}.
  */
 final class ChannelOrder {
   private static final int ROUND_MAX = 8192;
@@ -39,7 +40,10 @@ final class ChannelOrder {
     this.ageFetch = new MessageFetch(context, unreadable, expiring);
   }
 
-  /** The order of a channel with these settings. A volatile channel has no flush to wait for. */
+  /**
+   * The ordering rules for a channel with these settings. A volatile channel stores nothing, so it
+   * does not wait for a flush before releasing a key.
+   */
   static Order of(ChannelSpec spec, ChannelSettings settings) {
     boolean isSet = settings.orderBy().isSet();
     return new Order(
@@ -71,7 +75,7 @@ final class ChannelOrder {
     return keys.of(batch, offset);
   }
 
-  /** Starts the reads that are necessary and not in progress. */
+  /** Starts any necessary reads that are not already in progress. */
   void proceed(long now) {
     if (!keyFetch.isBusy()) {
       learning.begin();
@@ -81,7 +85,7 @@ final class ChannelOrder {
     }
   }
 
-  /** Checks the other messages now, because one has expired. */
+  /** Triggers an immediate expiry check of the other messages, because one message has expired. */
   void foundExpired() {
     expiry.foundExpired();
   }
@@ -153,15 +157,15 @@ final class ChannelOrder {
   }
 
   /**
-   * Checks messages from the oldest one on, until it finds one that is too young. Rounds start with
-   * one message and double, because usually none has expired.
+   * Checks messages for expiry, oldest first, until it finds one that has not expired. The first
+   * round reads one message and each further round doubles that, because usually none has expired.
    */
   private final class Expiring implements MessageFetch.Receiver {
     private long from;
     private int size = 1;
     private boolean isDone;
     private LongStream.Builder expired = LongStream.builder();
-    private long bornMillis = Long.MAX_VALUE; // of the oldest message that has not expired
+    private long bornMillis = Long.MAX_VALUE; // publish or due time of the oldest unexpired one
 
     long[] next(long now) {
       long[] offsets = order.stalled(from, size);

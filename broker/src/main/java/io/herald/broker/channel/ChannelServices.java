@@ -25,6 +25,6 @@ public interface ChannelServices {
   /** Reads stored messages. */
   CurrentEventsByPersistenceIdQuery history();
 
-  /** Holds the segments that are no longer on the disk. */
+  /** The archive, which stores the segments that are no longer on the disk. */
   NodeArchive archive();
 }

@@ -46,7 +46,7 @@ final class ConsumerFilters {
   }
 
   private final Map<Key, Entry> entries = new HashMap<>();
-  private int instructions; // of all entries
+  private int instructions; // total regex instructions of all entries
   private long used; // bit mask of the filter numbers in use
   private int filtering; // number of consumers that do not accept all messages
 
@@ -101,19 +101,23 @@ final class ConsumerFilters {
     return used;
   }
 
-  /** The most that {@link #passed} costs, in the units of {@link WorkSlice}. */
+  /** The maximum cost of {@link #passed} for these headers, in {@link WorkSlice} units. */
   long cost(String headers) {
     return (1L + instructions) * headers.length() + (long) WorkSlice.MESSAGE_UNITS * entries.size();
   }
 
   /**
-   * Whether any consumer filters or samples, so that each message is offered to them separately.
+   * Whether any consumer filters or samples. If so, each message must be offered to the consumers
+   * individually.
    */
   boolean isAnySelective() {
     return (used & ~1L) != 0;
   }
 
-  /** The filters that a message with these headers passes, as {@link ChannelLedger.Filters}. */
+  /**
+   * The filters that a message with these headers passes, as a bit mask for {@link
+   * ChannelLedger.Filters}. If any filter with a tag matches, only filters with a tag are included.
+   */
   long passed(String headers) {
     Map<String, String> parsed = Headers.parse(headers);
     long tagged = 0;

@@ -7,15 +7,18 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Decides when to retry a failed write of dead letters, and when to stop waiting for it. A full
- * dead-letter topic or disk may get room only if the source channel advances, so its messages must
- * not wait for that room indefinitely.
+ * Decides when to retry a failed write of dead letters, and when to stop retrying. Space in a full
+ * dead-letter topic or disk may be freed only if the source channel advances, so that channel's
+ * messages must not wait for the space indefinitely.
  */
 final class DeadLetterBackoff {
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
 
-  /** Longer than a failover, which can also cause rejections. */
+  /**
+   * How long writes may be rejected before the messages return to their channel. Longer than a
+   * failover, which can also cause rejections.
+   */
   private static final Duration REJECTED_MAX = Duration.ofSeconds(15);
 
   private int retries;
@@ -52,7 +55,7 @@ final class DeadLetterBackoff {
     if (rejectedFor.compareTo(REJECTED_MAX) >= 0) {
       return true;
     }
-    // A long delay must not postpone the return.
+    // Cap the delay, so that it does not postpone returning the messages to their channel.
     delay = Collections.min(List.of(delay, REJECTED_MAX.minus(rejectedFor).plus(BACKOFF.min())));
     return false;
   }

@@ -38,10 +38,10 @@ import java.util.function.Function;
 
 /**
  * Publishes messages that have exhausted their attempts to the dead-letter topic, and then marks
- * them as finished. Works in rounds of limited number and size. A failed round is retried with
- * backoff, and no messages are lost; if the rejections persist, the messages return to the channel
- * (see {@link DeadLetterBackoff}). After a crash between the two steps, the dead letter is
- * published twice. Runs in its {@link Channel}.
+ * them as finished. Works in rounds, each limited in message count and bytes. A failed round is
+ * retried with backoff, and no messages are lost; if the rejections persist, the messages return to
+ * the channel (see {@link DeadLetterBackoff}). After a crash between publishing and finishing, the
+ * dead letter is published twice. Runs in its {@link Channel}.
  */
 final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final int MESSAGES_MAX = 64;
@@ -49,7 +49,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final int WAITERS_MAX = 1_000;
   private static final int WAITING_IDS_MAX = 10_000; // may be exceeded by one request
   private static final Duration CIRCULAR_DELAY =
-      Duration.ofHours(1); // delay before the next attempt
+      Duration.ofHours(1); // redelivery delay if dead-letter topics form a cycle
   private static final Duration PUBLISH_TIMEOUT = Duration.ofSeconds(30);
 
   private final ChannelContext context;
@@ -105,10 +105,11 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   }
 
   /**
-   * Runs {@code then} once these messages are published, or have left the queue otherwise.
+   * Runs {@code then} once these messages have been published or otherwise removed from the
+   * dead-letter queue.
    *
    * @param idCount the number of IDs in the request, all of which stay in memory until then
-   * @param refused runs instead if any of them returns to the channel
+   * @param refused runs instead if any of the messages returns to the channel
    */
   void await(List<Long> awaited, int idCount, Runnable then, Consumer<BrokerException> refused) {
     waiters.add(new Waiter(awaited, idCount, then, refused));
@@ -265,7 +266,11 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
                         new TopicsProtocol.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
   }
 
-  /** With a shared store, even a topic that exceeds the budget has an unknown outcome. */
+  /**
+   * Turns an unknown outcome of creating the topic into a rejection, since no dead letter has been
+   * sent yet. With a shared store, even a creation that exceeds the memory budget reports an
+   * unknown outcome.
+   */
   private static Throwable beforeStoring(Throwable failure) {
     return BrokerException.unwrap(failure) instanceof BrokerException refusal
             && refusal.reason() == Reason.OUTCOME_UNKNOWN
@@ -322,7 +327,10 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     }
   }
 
-  /** Messages that fail again wait for the next round, which limits the rate of redeliveries. */
+  /**
+   * Returns the pending dead letters to the channel for redelivery. Messages that fail again wait
+   * for the next round, which limits the rate of redeliveries.
+   */
   private void returnToChannel(TopicName to, String why) {
     if (!hasLoggedReturn) {
       hasLoggedReturn = true;

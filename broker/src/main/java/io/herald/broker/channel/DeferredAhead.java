@@ -29,7 +29,7 @@ public final class DeferredAhead {
   /** Maximum number of individually tracked messages per channel. */
   static final int EXACT_MAX = 1024;
 
-  /** The limit under memory pressure. */
+  /** The maximum number of individually tracked messages under memory pressure. */
   private static final int EXACT_SHORT = 4;
 
   private static final int SPAN_MESSAGES = 4096;
@@ -236,7 +236,7 @@ public final class DeferredAhead {
     nextMillis = Math.min(nextMillis, isPartlyDue ? estimateAt : span.dueMillis());
   }
 
-  /** Assumes that the due times of a span are spread evenly. */
+  /** Estimates how many of a span's messages are not due yet, assuming evenly spread due times. */
   private long notDue(DeferredSpan span) {
     if (countedMillis < span.dueMillis()) {
       return span.count();

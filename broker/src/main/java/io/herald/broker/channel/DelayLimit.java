@@ -13,7 +13,7 @@ final class DelayLimit {
 
   private final ChannelLedger ledger;
   private final ChannelServices shared;
-  private long limitMillis = Long.MAX_VALUE; // as applied
+  private long limitMillis = Long.MAX_VALUE; // the limit last passed to the ledger
 
   DelayLimit(ChannelContext context, ChannelLedger ledger) {
     this.ledger = ledger;

@@ -54,7 +54,10 @@ final class Delivery {
   private static final long HELD_MILLIS =
       100; // interval between checks while delivery is suspended
 
-  /** How long to wait for a consumer to reconnect before its messages are treated as unwanted. */
+  /**
+   * How long to wait for a filtering consumer to reconnect before messages that match no remaining
+   * filter are treated as unwanted.
+   */
   private static final long RECONNECT_MILLIS = 60_000;
 
   private final ChannelContext context;
@@ -63,7 +66,7 @@ final class Delivery {
   private final ChannelLedger ledger;
   private final Restores restores;
   private final Counts stats;
-  private final Counts earlier; // from before this actor, whose ledger counts from zero
+  private final Counts earlier; // counts before this actor started; its ledger starts at zero
   private final LatencyWindow finishDelays;
   private final LatencyWindow latency; // null unless latency is measured
   private final MessageTimes durations; // shared by all channels on the node
@@ -97,16 +100,16 @@ final class Delivery {
   private boolean isSkipping;
   private boolean isTtlApplied;
   private boolean isHeld;
-  private long rationedBytes; // size of the messages throttled by DeliveryMemory; 0 = none
+  private long rationedBytes; // message size while DeliveryMemory throttles; otherwise 0
   private boolean finishesUnwanted;
   private MessageBatch filtered; // the batch that the ledger is currently filtering or ordering
 
-  /** The batch being offered, and the position of its next frame. */
+  /** The batch that is being offered to the ledger. */
   private MessageBatch offered;
 
   private long replayedTo; // see CursorState
 
-  private int deliveredCount; // in the current offer
+  private int deliveredCount; // messages delivered in the current offer
   private long walkedOffset;
   private int walkedPosition;
 
@@ -194,8 +197,8 @@ final class Delivery {
   }
 
   /**
-   * When to start finishing unwanted messages, or Long.MAX_VALUE if that is not scheduled or has
-   * already started.
+   * When to start finishing messages that match no consumer's filter, or Long.MAX_VALUE if that is
+   * not scheduled or has already started.
    */
   private long finishUnwantedFromMillis() {
     return finishesUnwanted && !isFinishingUnwanted && filters.isAny()
@@ -236,7 +239,7 @@ final class Delivery {
     return outboxes.consumers();
   }
 
-  /** The messages exchanged with a consumer, which must exist. */
+  /** The counts of the actor messages exchanged with a consumer. The consumer must exist. */
   MessageCounts messages(long consumer) {
     return outboxes.get(consumer).messages;
   }
@@ -269,7 +272,7 @@ final class Delivery {
     stats.add(MESSAGES, isNew ? added : 0);
   }
 
-  /** Resumes the counters from the channel's previous owner; called after {@link #recoveredTo}. */
+  /** Resumes the counters from the channel's previous leader; called after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
 
     stats.continueFrom(
@@ -300,8 +303,8 @@ final class Delivery {
   }
 
   /**
-   * Corrects a time from a batch. If an incorrect clock dated the batch in the future, the time is
-   * measured from the channel's start instead.
+   * Corrects a timestamp from a batch. If an incorrect clock dated the batch in the future, the
+   * batch is treated as if it had been published when the channel started.
    */
   private long capped(long millis, MessageBatch batch, long now) {
     long published = batch.publishedMillis();
@@ -319,13 +322,14 @@ final class Delivery {
       ledger.allow(0);
       return;
     }
-    // Remember the size, or the channel would reread a large message repeatedly.
+    // Remember the size of a throttled message, or the channel would keep rereading a large
+    // message that it cannot deliver yet.
     long sentBytes = envelope == null ? messageBytes : CloudEvents.estimateBytes(messageBytes);
     long wanted = Math.max(sentBytes, rationedBytes);
     int fitting = deliveryMemory.allowance(wanted);
     rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
     long bytes = bytesPerSecond.left(now);
-    long messages = (bytes + messageBytes - 1) / messageBytes; // the last one may be too large
+    long messages = (bytes + messageBytes - 1) / messageBytes; // the last may exceed the limit
     ledger.allow((int) Math.min(Math.min(messages, fitting), messagesPerSecond.left(now)));
   }
 
@@ -350,8 +354,9 @@ final class Delivery {
   }
 
   /**
-   * Like {@link #nextWakeMillis} for a channel without consumers, for which only the TTL remains; 0
-   * if its stored cursor does not describe it fully, or is large. Brings the counters up to date.
+   * When a channel without consumers next has work to do. Like {@link #nextWakeMillis}, but only
+   * expiry is relevant. Returns 0 if the channel must keep running, because it has state that is
+   * not in its stored cursor or because that cursor is large. Also updates the counters.
    */
   long nextWorkMillis() {
     oldest.expedite();
@@ -383,7 +388,7 @@ final class Delivery {
     if (ledger.isPaused()) {
       return next;
     }
-    // Messages that a consumer is ready for expire on delivery.
+    // No expiry check is needed while a consumer is ready, because delivery checks the TTL.
     boolean areUnreadLeft = batches.hasUnread() && (!ledger.wantsUnread() || filters.isAny());
     boolean areReadyLeft = ledger.readyCount() > 0 && (ledger.capacity() == 0 || filters.isAny());
     next = Math.min(next, order.nextWakeMillis());
@@ -404,7 +409,7 @@ final class Delivery {
     long end = Math.min(upTo, batches.readableTo());
     OffsetRanges gaps = restores.gaps().within(ledger.readOffset(), end);
     long dropped = 0;
-    for (int n = 0; n < gaps.rangeCount(); n++) { // these must not count as dropped
+    for (int n = 0; n < gaps.rangeCount(); n++) { // offset gaps must not count as dropped
       dropped += ledger.dropBelow(gaps.start(n), batches.foreign());
       ledger.skipUnread(gaps.end(n));
     }
@@ -426,7 +431,7 @@ final class Delivery {
     batches.clear();
     offered = null;
     publishConsumerStats();
-    publishStats(); // the caller may read them immediately
+    publishStats(); // the caller may read the statistics immediately
   }
 
   /** Delivers messages to all consumers that are ready. */
@@ -479,7 +484,7 @@ final class Delivery {
       }
       expiry.unreadMoved();
     }
-    redeliver(now); // new messages may not have needed all capacity
+    redeliver(now); // new messages may have left some capacity unused
     boolean isAgeWanted = batches.hasUnread() && !ledger.isPaused() && expiry.isTimeForUnread(now);
     if (isAgeWanted) {
       expiry.askedForUnread(now);
@@ -509,7 +514,10 @@ final class Delivery {
     return depth() + deferred() + ledger.inFlightCount();
   }
 
-  /** Limits an offer, because its cost and the memory of envelopes are checked only afterward. */
+  /**
+   * The maximum number of messages in one offer to the ledger. The limit is needed because an
+   * offer's CPU cost and the memory of its envelopes are checked only afterward.
+   */
   private int messagesPerOffer(MessageBatch batch) {
     long most = (long) WorkSlice.UNITS / unitsPerMessage();
     if (envelope != null) {
@@ -542,8 +550,8 @@ final class Delivery {
   }
 
   /**
-   * Whether a ready consumer would get a message. Those that wait for their key or cannot be read
-   * do not count.
+   * Whether a ready consumer would get a message. Messages that are waiting for their key or cannot
+   * be read do not count.
    */
   private boolean isAnyDeliverable() {
     return isAnyUnchecked()
@@ -551,13 +559,16 @@ final class Delivery {
         || ledger.parked().isAnyDeliverable(NodeClock.millis());
   }
 
-  /** Whether messages are next that the filters have not seen yet. */
+  /** Whether there are upcoming messages that have not been checked against the filters yet. */
   private boolean isAnyUnchecked() {
     return (!ledger.order().stopsReading() && !batches.isStalled() && batches.unread() > 0)
         || ledger.order().isAboutToRelease();
   }
 
-  /** Number of messages that are due and wait for a consumer, their key or their dead letter. */
+  /**
+   * Number of messages that are due and are waiting for a consumer, for their key or to be
+   * dead-lettered.
+   */
   long depth() {
     return batches.unread() + ledger.waitingCount() + parkedDue();
   }
@@ -591,7 +602,8 @@ final class Delivery {
             capped(batch.publishedMillis(), batch, now),
             now,
             this::deliver);
-    // An offer without progress costs nothing, or the next slice would repeat it forever.
+    // Refund the work of an offer that made no progress. Otherwise, every new work slice
+    // would be used up repeating it.
     work.spend(taken == 0 ? spentBefore - work.spent() : (long) taken * unitsPerMessage());
     if (deliveredCount > 0 && batch.baseOffset() >= replayedTo) {
       long published = MessageFrame.timestampNanos(batch.bytes(), batch.from());
@@ -707,7 +719,8 @@ final class Delivery {
   }
 
   /**
-   * Settles a message for a polling client; returns false if the client does not hold the message.
+   * Settles a message for a polling client; returns false if the client does not have the message
+   * in flight.
    */
   boolean settlePolled(long consumer, byte kind, long offset, long argument) {
     Outbox holder = outboxes.get(consumer);

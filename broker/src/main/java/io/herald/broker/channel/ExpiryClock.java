@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * Schedules the check for expired messages while no consumer is ready. Unread messages are checked
- * when the first of them expires; requeued messages, whose age is not held in memory, are checked
+ * when the first of them expires; requeued messages, whose age is not kept in memory, are checked
  * every quarter of the TTL and at least once a minute.
  */
 final class ExpiryClock {
@@ -49,7 +49,7 @@ final class ExpiryClock {
         nowMillis + Math.max(GAP_MIN_MILLIS, Math.min(GAP_MAX_MILLIS, ttlMillis / 4));
   }
 
-  /** Advances the next check to the expiry of a message that was born at this time. */
+  /** Moves the next check up to the expiry of a message that became deliverable at this time. */
   void watch(long bornMillis, long nowMillis) {
     nextWaitingMillis =
         Math.min(nextWaitingMillis, Math.max(bornMillis + ttlMillis, nowMillis + GAP_MIN_MILLIS));

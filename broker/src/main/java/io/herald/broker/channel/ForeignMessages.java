@@ -11,7 +11,7 @@ import java.util.Deque;
  * This state is lost on restart; the messages then count as depth until they are read.
  */
 final class ForeignMessages {
-  private static final int RANGES_MAX = 4096; // maximum number of ranges
+  private static final int RANGES_MAX = 4096;
 
   private final Deque<Range> ranges = new ArrayDeque<>(); // in ascending offset order
   private long count;
@@ -41,7 +41,7 @@ final class ForeignMessages {
     count += to - from;
   }
 
-  /** Returns the known messages, excluding discarded ones. */
+  /** The offsets of the tracked messages, excluding those that have been discarded. */
   OffsetRanges known() {
     OffsetRanges.Builder all = new OffsetRanges.Builder(ranges.size());
     ranges.forEach(range -> all.append(range.from, range.to));

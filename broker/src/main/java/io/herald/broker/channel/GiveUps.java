@@ -39,8 +39,9 @@ final class GiveUps {
   }
 
   /**
-   * How to turn off a client's default limit; empty if it is not known to have one. Applications
-   * such as nsq_to_http put their own name before the library's.
+   * Advice on how to turn off a client's default attempt limit; empty if the client is not known to
+   * have one. Searches the whole user agent, because applications such as nsq_to_http put their own
+   * name before the library's.
    */
   static Optional<String> remedy(String userAgent) {
     if (userAgent.contains("go-nsq/")) {
@@ -88,7 +89,7 @@ final class GiveUps {
             ending);
   }
 
-  /** The offsets of the latest such messages, in ascending order. */
+  /** The offsets of the latest messages that clients gave up on, in ascending order. */
   long[] latest() {
     return latest.stream().mapToLong(Long::longValue).sorted().distinct().toArray();
   }

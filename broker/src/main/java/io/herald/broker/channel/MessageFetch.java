@@ -22,7 +22,10 @@ final class MessageFetch {
    */
   private static final long SKIPPED_BYTES_MAX = 512 << 10;
 
-  /** Bytes to read beyond a message, for the messages that wait for their keys. */
+  /**
+   * Bytes to prefetch after a requested message, to cache later messages that are waiting for their
+   * keys.
+   */
   private static final int PREFETCH_BYTES = 256 << 10;
 
   /** Receives the result for each message of a round, through exactly one of three methods. */
@@ -48,7 +51,7 @@ final class MessageFetch {
   private int next;
   private boolean isBusy;
   private boolean isWaking;
-  private long resumedAt; // see WorkSlice.spent
+  private long resumedAt; // WorkSlice.spent at the start of the current step
   private long prefetchBytes; // how much more the stream may read without finding a message
   private HistoryReader.Reading reading; // null = no stream is open
   private String missedIn; // the log from which the next message was missing; null = none
@@ -84,7 +87,7 @@ final class MessageFetch {
     next = 0;
     isBusy = true;
     resume();
-    if (!isBusy && !isWaking) { // the channel relies on an event after each round
+    if (!isBusy && !isWaking) { // wake the channel, which expects an event after each round
       isWaking = true;
       context.later(() -> isWaking = false);
     }
@@ -103,7 +106,10 @@ final class MessageFetch {
     ask();
   }
 
-  /** Each step has its own slice, so that it makes progress whatever else the channel does. */
+  /**
+   * Whether the current step has used up a work slice. Each step gets a full slice, so that it
+   * makes progress regardless of the channel's other work.
+   */
   private boolean mustYield() {
     return context.work().isOverSince(resumedAt);
   }
@@ -116,7 +122,7 @@ final class MessageFetch {
     closeStream();
     takeCached();
     if (next < offsets.length && mustYield()) {
-      context.later(this::resume); // reads the batch again, because no budget covers it meanwhile
+      context.later(this::resume); // rereads the batch, since no budget covers keeping it
     } else if (next < offsets.length) {
       int aheadBytes = next + 1 < offsets.length || isPrefetching() ? AHEAD_BYTES : 0;
       context.read(offsets[next], aheadBytes, this::onAnswer);

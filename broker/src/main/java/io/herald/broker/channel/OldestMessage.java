@@ -54,7 +54,7 @@ final class OldestMessage {
       return;
     }
     if (isUnreadable && shown.value(Count.OLDEST) == 0) {
-      shown.set(Count.OLDEST, NodeClock.nanos()); // otherwise the channel would never seem to lag
+      shown.set(Count.OLDEST, NodeClock.nanos()); // or the channel would never appear to lag
     }
     long now = NodeClock.millis();
     isLate = isReading || now < nextMillis;
@@ -66,12 +66,15 @@ final class OldestMessage {
     }
   }
 
-  /** Makes the next {@link #update} exact, because no other may follow. */
+  /**
+   * Makes the next {@link #update} ignore the one-second interval, because it may be the last
+   * update.
+   */
   void expedite() {
     nextMillis = 0;
   }
 
-  /** Passes over unread messages that are not part of the backlog. */
+  /** The offset of the first unread message that is part of the backlog. */
   private long firstUnread() {
     OffsetRanges ready = batches.unreadReady();
     return ready.isEmpty() ? ledger.readOffset() : ready.start(0);
@@ -145,7 +148,10 @@ final class OldestMessage {
 
     private static final int BYTES_SHORT = 1 << 10;
 
-    /** {@code dueMillis} replaces the individual due times if a batch has too many to retain. */
+    /**
+     * The times of one batch. {@code dueMillis} replaces the individual due times if the batch has
+     * too many to retain.
+     */
     private record Entry(long base, long end, long baseNanos, Deferrals deferrals, long dueMillis) {
       long heapBytes() {
         return ENTRY_BYTES + (long) DEFERRAL_BYTES * deferrals.size();

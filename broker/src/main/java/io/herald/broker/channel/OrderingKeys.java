@@ -28,10 +28,13 @@ public final class OrderingKeys {
   /** The hash of a message without a key. */
   public static final long NO_KEY = 0;
 
-  /** Names a message's publisher, in place of the client that sent it. */
+  /**
+   * The header that names a message's publisher. It overrides the name of the client that sent the
+   * message.
+   */
   static final String PUBLISHER_HEADER = Headers.PUBLISHER;
 
-  /** Longer keys are truncated, which can only merge two keys. */
+  /** Longer keys are truncated. At worst, two different keys are then treated as one. */
   static final int KEY_CHARS_MAX = 1024;
 
   private static final long PARTITION_KEY = 1;
@@ -45,7 +48,9 @@ public final class OrderingKeys {
   private final OrderBy orderBy;
   private final JsonPath field; // null unless the key is in the body
 
-  /** Weak, because the batch is charged to the cache that holds it. */
+  /**
+   * A weak reference, because the batch's memory is accounted for only while a cache retains it.
+   */
   private WeakReference<MessageBatch> lastBatch = new WeakReference<>(null);
 
   private long lastOffset;
@@ -62,8 +67,9 @@ public final class OrderingKeys {
   }
 
   /**
-   * A 64-bit hash of a message's key, or {@link #NO_KEY}. A collision only serializes two keys.
-   * Fastest for ascending offsets of one batch.
+   * A 64-bit hash of a message's key, or {@link #NO_KEY}. A collision is harmless: the two keys are
+   * just delivered in sequence, as if they were one. Fastest when called with ascending offsets of
+   * one batch.
    */
   public long hash(MessageBatch batch, long offset) {
     return orderBy.kind() == OrderBy.Kind.PARTITION ? PARTITION_KEY : hash(text(batch, offset));
@@ -101,7 +107,8 @@ public final class OrderingKeys {
 
   /**
    * The headers for a message's dead letter, as JSON. Herald itself publishes dead letters and
-   * redriven messages, so only a header can preserve the publisher as their key.
+   * redriven messages, so a channel that is ordered by publisher adds a header to preserve the
+   * original publisher as the ordering key.
    */
   String headersToKeep(MessageBatch batch, long offset) {
     String json = batch.metadata().headers().of(offset);

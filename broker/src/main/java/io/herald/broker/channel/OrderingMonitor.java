@@ -39,14 +39,16 @@ final class OrderingMonitor {
           + " blocked keys with \"herald channel keys {} {}\", and retry or skip their messages"
           + " with \"herald channel unblock\"";
 
-  /** For the whole node, in addition to the limit for each channel and partition. */
+  /**
+   * Limits log lines for the whole node, in addition to the limit for each channel and partition.
+   */
   private static final LogLimit NODE_LIMIT = new LogLimit(10, QUIET);
 
   private final ChannelContext context;
   private final LedgerView view;
   private final ChannelStats channel;
   private final Counts stats;
-  private final long earlierUnkeyed; // before a passivation
+  private final long earlierUnkeyed; // messages without a key, counted before passivation
   private final LogLimit limitLog = new LogLimit(QUIET);
   private final LogLimit blockedLog = new LogLimit(QUIET);
   private Ordering published; // null until the first update
@@ -89,7 +91,10 @@ final class OrderingMonitor {
     return own.allows(now) && NODE_LIMIT.allows(now);
   }
 
-  /** Reads the message first, because the ledger has only the hash of its key. */
+  /**
+   * Logs a warning that names a message's key. Reads the message first, because the ledger has only
+   * the key's hash.
+   */
   private void warn(long offset, String format) {
     context.read(
         offset,

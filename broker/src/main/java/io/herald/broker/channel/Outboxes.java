@@ -137,7 +137,7 @@ final class Outboxes {
     ledger.hold(outbox.id, outbox.isOverfull());
   }
 
-  /** Has {@link #confirmReadyCounts} reply to this consumer. */
+  /** Queues this consumer for a reply from the next {@link #confirmReadyCounts}. */
   void confirmLater(Outbox outbox) {
     asking.add(outbox);
   }
@@ -148,10 +148,11 @@ final class Outboxes {
   }
 
   /**
-   * Confirms RDY commands, and notifies the consumers that were last told that nothing waits.
+   * Confirms RDY commands. If messages are now waiting, also notifies the consumers that were last
+   * told that none were.
    *
-   * @param moreWaits whether any message waits for a ready consumer
-   * @param waitsFor whether one of them may be for the consumer with this ID
+   * @param moreWaits whether any message is waiting for a ready consumer
+   * @param waitsFor whether a waiting message may be for the consumer with this ID
    */
   void confirmReadyCounts(boolean moreWaits, LongPredicate waitsFor) {
     for (Outbox outbox : asking) {

@@ -64,14 +64,17 @@ final class Settlements {
             : ChannelSettings.FAILURES_MAX;
   }
 
-  /** Whether a message must not be dead-lettered for a client that may lack the permission. */
+  /**
+   * Whether dead-lettering is denied to a client: the client lacks the permission, and the channel
+   * has no dead-letter settings.
+   */
   boolean isDenied(boolean lacksPermission) {
     return lacksPermission && !hasDeadLetterSettings;
   }
 
   /**
-   * Applies a failure to one message; returns false if its holder does not have it in flight.
-   * Dead-lettering is idempotent, so that a request can be retried.
+   * Applies a reported failure to one message; returns false if the consumer in the request does
+   * not have the message in flight. Dead-lettering is idempotent, so that a request can be retried.
    */
   boolean fail(FailMessages request, long offset, long now) {
     ledger.respondingAt(now);
@@ -109,7 +112,7 @@ final class Settlements {
     return true;
   }
 
-  /** Applies a consumer's commands in order, and returns the errors for it. */
+  /** Applies a consumer's commands in order, and returns the errors to send to the consumer. */
   List<Failure> apply(Outbox outbox, Settlement settlement, long now) {
     List<Failure> failures = new ArrayList<>();
     ledger.respondingAt(now);
@@ -162,7 +165,7 @@ final class Settlements {
   private void onRequeue(
       Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
     long consumer = outbox.id;
-    // A client that still requeues at this attempt does not have the default limit.
+    // A client that requeues at this attempt or later does not use the default attempt limit.
     outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
     boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
     if (requeue(consumer, offset, delay, why, isDenied, now)) {

@@ -5,12 +5,16 @@ import io.herald.protocol.message.MessageBatch;
 
 /**
  * The hashes of a channel's ordering keys. Channels with the same partition and {@code order-by}
- * share recent hashes, so a message is parsed once for all that are at about the same position.
+ * share recent hashes, so a message is parsed only once for all channels that are at about the same
+ * position.
  */
 final class SharedKeyHashes {
   private static final int ENTRIES = 1 << 14;
 
-  /** Pairs of a tag and a hash: 256 KiB per event loop, however many channels there are. */
+  /**
+   * A cache of recent hashes, as (tag, hash) pairs: 256 KiB per event loop, however many channels
+   * there are.
+   */
   private static final ThreadLocal<long[]> RECENT =
       ThreadLocal.withInitial(() -> new long[2 * ENTRIES]);
 
@@ -21,7 +25,8 @@ final class SharedKeyHashes {
   /**
    * Creates the hashes of one channel.
    *
-   * @param partition unique to one run of a partition, because a new topic can reuse the offsets
+   * @param partition identifies one run of the partition's actor, because a re-created topic can
+   *     reuse the offsets
    */
   SharedKeyHashes(String partition, OrderBy by, WorkSlice work) {
     this.keys = OrderingKeys.of(by);

@@ -33,7 +33,7 @@ final class TimelineRecorder implements MessageObserver {
   /** Maximum number of entries retained per channel and partition; the newest are retained. */
   private static final int ENTRIES_MAX = 10_000;
 
-  /** The lower limit that applies while channels use more than half of their budget. */
+  /** The smaller entry limit that applies while channels use more than half of their budget. */
   private static final int ENTRIES_SHORT = 50;
 
   /** Heap size of an entry, including its strings. */
@@ -80,7 +80,10 @@ final class TimelineRecorder implements MessageObserver {
     }
   }
 
-  /** Returns whether the keeper runs. None is started while tracing is short of memory. */
+  /**
+   * Starts the actor that stores the entries, unless memory for tracing is low. Returns whether
+   * that actor is running.
+   */
   private boolean startKeeper() {
     if (kept != null || entriesMax() < ENTRIES_MAX) {
       return kept != null;
@@ -192,8 +195,8 @@ final class TimelineRecorder implements MessageObserver {
   }
 
   /**
-   * Stores all entries now, and then runs {@code then}. It does not wait for a store that fails,
-   * because a timeline must not hold up a shutdown or a move.
+   * Stores all entries now, and then runs {@code then}. Does not wait if the store is failing,
+   * because tracing must not delay a shutdown or a move.
    */
   void drain(Runnable then) {
     drainers.add(then);

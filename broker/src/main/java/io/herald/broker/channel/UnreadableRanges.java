@@ -17,20 +17,23 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
- * The offsets that a channel has failed to read again, so that one unreadable segment does not
- * delay the messages in others. Readers set the messages in these ranges aside in the ledger. The
- * ranges are probed in the background, one at a time, and the ledger is notified when one can be
- * read. Runs in its {@link Channel}.
+ * Tracks the offset ranges that a channel could not reread, so that one unreadable segment does not
+ * delay the messages in other segments. Readers mark the messages in these ranges as unreadable in
+ * the ledger. The ranges are probed in the background, one at a time, and the ledger is notified
+ * when a range becomes readable. Runs in its {@link Channel}.
  */
 final class UnreadableRanges {
-  /** How long other messages wait for a read from an archive that is usually fast. */
+  /**
+   * The minimum timeout for an archive read, during which other messages wait. The timeout grows if
+   * the archive is consistently slow.
+   */
   static final Duration TIMEOUT_MIN = Duration.ofSeconds(1);
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   private final ChannelContext context;
   private final ChannelLedger ledger;
-  private final TreeMap<Long, Long> ranges = new TreeMap<>(); // ends, by first offset
+  private final TreeMap<Long, Long> ranges = new TreeMap<>(); // start offset to end offset
   private Duration timeout = TIMEOUT_MIN;
   private boolean isArchiveDown;
   private boolean isProbing;
@@ -106,7 +109,9 @@ final class UnreadableRanges {
     add(offset, cause.isPresent() ? segment.endOffset() : nextIndexed(segment, offset));
   }
 
-  /** A read that starts at the next index entry does not pass a damaged record before it. */
+  /**
+   * The offset of the next index entry. A read that starts there avoids a damaged record before it.
+   */
   private static long nextIndexed(ReadReply.Stored stored, long offset) {
     Segment segment = stored.current().get();
     OffsetIndex index = segment == null ? OffsetIndex.EMPTY : segment.index();
@@ -132,7 +137,7 @@ final class UnreadableRanges {
     }
   }
 
-  /** Takes turns, because one range may be permanently lost. */
+  /** Probes the ranges round-robin, because one of them may be permanently unreadable. */
   private void probeNext() {
     if (ranges.isEmpty()) {
       isProbing = false;
@@ -156,8 +161,8 @@ final class UnreadableRanges {
   }
 
   /**
-   * Reads one batch, without a timeout. A slow read is repeated, because it may only have waited
-   * for the end of an outage; if the archive is really slow, the timeout must allow for that.
+   * Reads one batch, without a timeout. A slow read is repeated, because it may only have been
+   * waiting for an outage to end. If the second read is slow too, the timeout is raised to match.
    *
    * @param before how long the previous read took; null if this is the first
    */

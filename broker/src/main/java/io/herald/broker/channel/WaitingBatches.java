@@ -11,10 +11,10 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Caches the batches of messages that wait for their key, so that a released message rarely needs a
- * read. It is charged to {@link HeapBudget#READ_AHEAD} and, beyond the minimum of its topic, never
- * fills that budget, which would make other channels drop their unread batches. Runs in its {@link
- * Channel}.
+ * Caches the batches of messages that are waiting for their key, so that a released message rarely
+ * needs a read. The cache is charged to {@link HeapBudget#READ_AHEAD}. Apart from its topic's
+ * guaranteed minimum, it never fills that budget, because other channels would then have to drop
+ * their unread batches. Runs in its {@link Channel}.
  */
 final class WaitingBatches {
 
@@ -85,11 +85,11 @@ final class WaitingBatches {
   }
 
   /**
-   * Adds a batch if one of its messages waits for its key.
+   * Adds a batch if one of its messages is waiting for its key.
    *
-   * @param evicts whether older batches make room for it. False for a batch that is read for the
-   *     first time, because the older ones are needed sooner
-   * @return false if it was needed but did not fit
+   * @param evicts whether older batches may be evicted to make room. False for a batch that is read
+   *     for the first time, because the older ones are needed sooner
+   * @return false if the batch was needed but did not fit
    */
   boolean add(MessageBatch batch, boolean evicts) {
     if (nextWaiting(batch.baseOffset()) >= batch.endOffset()
@@ -115,7 +115,7 @@ final class WaitingBatches {
     return budget.bytes() + more <= budget.bytesMax() / 8 * eighths || budget.isGuaranteed(more);
   }
 
-  /** Evicts the batches that are finished or idle, and all if other channels need the memory. */
+  /** Evicts finished and idle batches, and any others while the memory budget is exceeded. */
   void trim(long ackFloor, long now) {
     nowMillis = now;
     while (bytes > 0 && byOffset.firstEntry().getValue().batch.endOffset() <= ackFloor) {
@@ -154,7 +154,7 @@ final class WaitingBatches {
     bytes += more;
     countedBytes = budget.recountChannel(countedBytes, bytes);
     if (bytes == 0) {
-      byUse = leastRecentFirst(); // its table never shrinks
+      byUse = leastRecentFirst(); // replaced, because a map's table never shrinks
     }
   }
 }

@@ -35,8 +35,9 @@ final class WorkSlice {
 
   /**
    * Whether the channel must send itself a message that calls {@link #renew}. Only that message
-   * starts a slice, so a channel that is behind first empties its mailbox, which holds batches. It
-   * is sent early, so that a channel that keeps up always has most of a slice left.
+   * starts a new slice, so a channel that is behind first drains its mailbox, whose messages keep
+   * batches in memory. The message is sent early in the slice, so that a channel that keeps up
+   * always has most of a slice left.
    */
   boolean requestRenewal() {
     boolean isDue = !isRenewing && spent - beganAt >= UNITS / 8;

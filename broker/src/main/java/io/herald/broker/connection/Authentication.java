@@ -33,7 +33,7 @@ import javax.security.auth.x500.X500Principal;
  * The authentication state of one connection: who its client is, and for how long (NSQ protocol,
  * AUTH). A caller from the callers file is known immediately, and is looked up again after each
  * reload. For any other client, the connection executes no commands while an auth query is pending.
- * A command that arrives after the grant has expired is held until the grant is renewed.
+ * A command that arrives after the grant has expired waits until the grant is renewed.
  *
  * <pre>
  *   unknown ──a listed token or certificate──► listed ──removed from the file──► rejected
@@ -130,8 +130,8 @@ final class Authentication {
   }
 
   /**
-   * Applies a reloaded callers file. Publishes are checked as they arrive, but a channel keeps
-   * delivering to its consumers, so a consumer that has lost a right must subscribe again.
+   * Applies a reloaded callers file. Publishes are checked as they arrive, but deliveries are not,
+   * so a consumer that has lost a permission is disconnected and must subscribe again.
    *
    * @throws ProtocolException if the connection must be closed
    */
@@ -142,7 +142,7 @@ final class Authentication {
     boolean couldDeadLetter = sub != null && allowsDeadLetters(sub);
     if (!findListed()) {
       if (!isListed) {
-        return; // an auth server decides
+        return; // authorized by an auth server, so the file does not apply
       }
       throw new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed: access has been revoked");
     }
@@ -155,7 +155,7 @@ final class Authentication {
     }
   }
 
-  /** Whether the command may be executed now; if not, it is held. */
+  /** Whether the command may be executed now; if not, it waits for the grant to be renewed. */
   boolean admits(ClientCommand.Publish publish) throws ProtocolException {
     requireAuth(publish.word());
     if (isExpired()) {
@@ -177,7 +177,7 @@ final class Authentication {
     return true;
   }
 
-  /** Whether the command may be executed now; if not, it is held. */
+  /** Whether the command may be executed now; if not, it waits for the grant to be renewed. */
   boolean admits(Sub wanted) throws ProtocolException {
     requireAuth("SUB");
     if (isExpired()) {
@@ -268,7 +268,8 @@ final class Authentication {
   /**
    * Handles the result of the auth query. The reason for a failure is not disclosed to the client.
    *
-   * @return the held command, or null if the query was for AUTH itself, whose reply is now queued
+   * @return the command that was waiting for the grant, or null if the query was for AUTH itself,
+   *     whose reply is now queued
    */
   ClientCommand answered(Optional<AuthGrant> given) throws ProtocolException {
     pendingQuery = null;

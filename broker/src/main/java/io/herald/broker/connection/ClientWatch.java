@@ -5,10 +5,10 @@ import io.herald.cluster.runtime.ClientMemory;
 import java.time.Duration;
 
 /**
- * The rules for finding out whether the client of a waiting request is still there, over TCP and
- * HTTP. The connection reads ahead to see the end of the input. However, a close and a half-close
- * look the same, and the end may be behind more input than the node can buffer. The connection then
- * writes a probe, which a closed socket answers with a reset. Not thread-safe.
+ * Detects whether the client of a waiting request is still connected, over TCP and HTTP. The
+ * connection reads ahead so that it notices the end of the input. However, a close and a half-close
+ * look the same, and the end may come after more input than the node can buffer. In both cases, the
+ * connection writes a probe, to which a closed socket responds with a TCP reset. Not thread-safe.
  */
 public final class ClientWatch {
   /** The interval of {@link #tick}. */
@@ -16,7 +16,10 @@ public final class ClientWatch {
 
   private static final int GRACE_TICKS = 10;
 
-  /** Ordinary requests complete within this time, even if the client has not waited for them. */
+  /**
+   * How long a request waits before its client is checked. Ordinary requests complete within this
+   * time, even if the client has already closed the connection.
+   */
   public static final Duration GRACE = TICK.multipliedBy(GRACE_TICKS);
 
   private static final long TOPIC_TICKS = Cancellation.TOPIC_GRACE.dividedBy(TICK);
@@ -31,7 +34,9 @@ public final class ClientWatch {
     /** The client has closed or half-closed the connection. */
     ENDED;
 
-    /** The state of a connection that buffers this many bytes behind its waiting request. */
+    /**
+     * The input state of a connection that has buffered this many bytes after its waiting request.
+     */
     public static Input of(boolean isEnded, long bufferedBytes, ClientMemory memory) {
       boolean hasRoom =
           bufferedBytes == 0
@@ -51,7 +56,7 @@ public final class ClientWatch {
     endedTicks = 0;
   }
 
-  /** Counts one interval of waiting, and returns whether it has lasted for {@link #GRACE}. */
+  /** Counts one tick of waiting, and returns whether the wait has lasted for {@link #GRACE}. */
   public boolean tick() {
     return ++ticks >= GRACE_TICKS;
   }
@@ -62,9 +67,9 @@ public final class ClientWatch {
   }
 
   /**
-   * Whether to write a probe; call once after each {@link #tick} that returns true. A reset fails
-   * only a later write, so probes are repeated at doubling intervals until one exceeds the round
-   * trip.
+   * Whether to write a probe; call once after each {@link #tick} that returns true. A TCP reset
+   * shows up only as the failure of a later write, so probes are repeated at doubling intervals
+   * until an interval exceeds the round-trip time.
    */
   public boolean isProbeDue(Input input) {
     return switch (input) {

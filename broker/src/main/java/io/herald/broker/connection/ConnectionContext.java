@@ -40,12 +40,12 @@ public record ConnectionContext(
     Authenticator authenticator,
     Administration administration) {
 
-  /** Makes the changes to topics and channels that Youzan's commands ask for. */
+  /** Makes the topic and channel changes requested by commands of Youzan's NSQ fork. */
   @FunctionalInterface
   public interface Administration {
     /**
-     * Completes when the changes are durable. Fails with a {@link
-     * io.herald.broker.request.BrokerException}, also if the caller may not make them.
+     * Completes when the changes are durable. Any failure, including a missing permission, is a
+     * {@link io.herald.broker.request.BrokerException}.
      */
     CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp);
   }

@@ -46,7 +46,7 @@ public final class ConnectionLimits {
    * Admits a connection unless a limit has been reached. An admitted connection must call {@link
    * #leave} when it closes.
    *
-   * @return the reason for refusing the connection, or empty if it was admitted
+   * @return the reason for rejecting the connection, or empty if it was admitted
    */
   public Optional<Reason> enter(InetAddress address) {
     if (openByAddress.merge(address, 1, Integer::sum) > perAddressMax && perAddressMax > 0) {

@@ -33,7 +33,7 @@ final class ConnectionMemory {
 
   static final String SHORTAGE = "this node is low on memory for connections; try again later";
 
-  /** The owner of connections until they publish or subscribe. */
+  /** The budget account that connections are charged to until they publish or subscribe. */
   static final HeapBudget UNASSIGNED = HeapBudget.CONNECTIONS.of("connections without a topic");
 
   /** The allocations whose size depends on client input. */
@@ -56,7 +56,10 @@ final class ConnectionMemory {
     this.budget = budget;
   }
 
-  /** Charges the whole connection to a topic, and rejects the command if the topic has no room. */
+  /**
+   * Moves the connection's entire charge to a topic, and rejects the command if the topic's budget
+   * is exceeded.
+   */
   synchronized void assign(TopicName topic, ErrorCode code, String command)
       throws ProtocolException {
     chargeTo(budget.of(topic));

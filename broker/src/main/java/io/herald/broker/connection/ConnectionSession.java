@@ -130,9 +130,9 @@ final class ConnectionSession {
 
   private boolean isPaused; // the rest of the chunk waits for the backlog to shrink
   private boolean awaitsSubscribed; // waiting for the first reply to SUB
-  private ClientCommand administered; // the command whose changes are being made, or null
+  private ClientCommand administered; // the running topic or channel change, or null
   private boolean isDisconnected; // disconnected by its channel, which no longer replies
-  private boolean isInterrupted; // by a shutdown or an administrator, so the client is not at fault
+  private boolean isInterrupted; // ended by a shutdown or an admin, not by the client's fault
   private boolean hasReceivedCommand; // only complete commands count
 
   /** Whether a command was completed since {@link #reservation} was last updated. */
@@ -193,12 +193,18 @@ final class ConnectionSession {
     return outbound;
   }
 
-  /** The topic that the client consumes, or else the first that it has published to, or null. */
+  /**
+   * The topic that the client consumes or, if there is none, the first topic that it published to;
+   * null if it has done neither.
+   */
   TopicName chargedTopic() {
     return chargedTopic;
   }
 
-  /** Call this only after authorization, or a client could use up another tenant's minimum. */
+  /**
+   * Charges this connection's memory to a topic. Call this only after authorization, or a client
+   * could use up another tenant's guaranteed minimum.
+   */
   private void chargeTo(TopicName topic, ErrorCode failure, String command)
       throws ProtocolException {
     chargedTopic = topic;
@@ -293,7 +299,7 @@ final class ConnectionSession {
     }
   }
 
-  /** Whether a publish is held by its topic's limit, or until there is memory for it. */
+  /** Whether a publish is delayed by its topic's rate limit or is waiting for memory. */
   boolean isHolding() {
     return publishing.isThrottled() || (reservation != null && !reservation.hasRoom());
   }
@@ -312,7 +318,7 @@ final class ConnectionSession {
     return publishing.awaitsTopic();
   }
 
-  /** Rejects the publishes that no partition has, and drops the input behind them. */
+  /** Rejects the publishes that have not been sent to a partition, and discards any later input. */
   void discardUnsent() {
     if (publishing.hasUnsent()) {
       publishing.discardUnsent();
@@ -435,10 +441,10 @@ final class ConnectionSession {
         isPaused = mayPause && decoder.bufferedBytes() > 0 && isBacklogTooLarge();
       }
       publishing.send();
-      if (takesCommands()) { // otherwise the decoder may still hold a large publish
+      if (takesCommands()) { // otherwise the decoder may still contain a large publish
         expect(decoder.unfinished());
       } else if (publishing.isThrottled()) {
-        endReservation(); // it is twice what the publish now holds, and others may be waiting
+        endReservation(); // twice what the publish needs now, and others may be waiting
         publishing.throttle().holdInput(decoder.bufferedBytes());
       }
     } catch (ProtocolException violation) {
@@ -664,7 +670,10 @@ final class ConnectionSession {
     subscription.start(count -> memory.tryGrow(Part.SUBSCRIPTION, count * partitionBytes));
   }
 
-  /** Makes the changes that one of Youzan's commands asks for. Later commands wait for them. */
+  /**
+   * Makes the topic or channel changes requested by a command of Youzan's NSQ fork. Later commands
+   * wait until the changes are complete.
+   */
   private void administer(ClientCommand command) {
     administered = command;
     Caller caller = authentication == null ? Caller.ANONYMOUS : authentication.caller();
@@ -784,7 +793,10 @@ final class ConnectionSession {
     resumeIfPaused();
   }
 
-  /** Whether a publish waits for its topic's limit, so that {@link #retryThrottled} is due. */
+  /**
+   * Whether a publish is delayed by its topic's rate limit, so that {@link #retryThrottled} must be
+   * called.
+   */
   boolean isThrottled() {
     return publishing.isThrottled();
   }
@@ -886,7 +898,7 @@ final class ConnectionSession {
     }
   }
 
-  /** Executes the command that was held during the auth query. */
+  /** Executes the command that was waiting for the auth query. */
   private void onAuthAnswered(AuthAnswered answered) {
     try {
       long grantBytes = answered.grant().map(AuthGrant::heapBytes).orElse(0L);

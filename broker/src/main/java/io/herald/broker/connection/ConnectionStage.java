@@ -62,7 +62,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   /** Limits for the socket's output buffer. */
   static final WriteBufferWaterMark WATER_MARKS = new WriteBufferWaterMark(64 << 10, 256 << 10);
 
-  /** The limits for consumers while {@link DeliveryMemory} is low. */
+  /** The output buffer limits for consumers while {@link DeliveryMemory} is low. */
   private static final WriteBufferWaterMark SHORT_WATER_MARKS =
       new WriteBufferWaterMark(4 << 10, 8 << 10);
 
@@ -140,7 +140,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private final ClientWatch watch = new ClientWatch();
     private boolean isProbing; // the next write is a probe, which does not end the wait
     private ClientMemory memory = context.connections().memory();
-    private TopicName chargedTopic; // null until the session has one
+    private TopicName chargedTopic; // null until the client publishes or subscribes
     private DeliveryMemory deliveries; // null until the client subscribes
 
     private ConnectionSession session;
@@ -165,7 +165,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     @Override
     public void preStart() {
       setKeepGoing(true);
-      FairScheduler.chargeActorTo(id); // until it uses a topic
+      FairScheduler.chargeActorTo(id); // until the client publishes or subscribes
 
       StageActor actor = getStageActor(this::onEnvelope);
       ActorRef<ConnectionMessage> self = Adapter.toTyped(actor.ref());
@@ -259,14 +259,20 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       onBeat();
     }
 
-    /** Nothing is held for a client that may have left, because it would retry elsewhere. */
+    /**
+     * Discards delayed publishes if the client may have disconnected, because that client would
+     * retry them elsewhere.
+     */
     private void discardIfAbandoned() {
       if (session.isHolding() && readAhead.get() == Input.ENDED) {
         session.discardUnsent();
       }
     }
 
-    /** Checks on the client of a waiting command. The probe is a heartbeat, if it accepts those. */
+    /**
+     * Checks whether the client of a waiting command is still connected. A heartbeat serves as the
+     * probe, unless the client has disabled heartbeats.
+     */
     private void onWatch() {
       if (!session.isBlocked()) {
         watch.reset();
@@ -347,7 +353,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
     private void onUnreadCheck() {
       isCheckingUnread = false;
-      countMessages(); // the socket may have sent them by now
+      countMessages(); // the socket may have sent the buffered messages by now
       if (countedMessageBytes > 0
           && NodeClock.monotonicNanos() - lastWriteNanos > READ_PAUSE_MAX.toNanos()
           && deliveries.isWanted()) {

@@ -100,7 +100,10 @@ public final class Listening {
     return bound;
   }
 
-  /** Each socket API has its own options. Unix sockets have none. */
+  /**
+   * Sets the TCP keepalive times. NIO and io_uring use different options, and Unix sockets have
+   * none.
+   */
   private static void setKeepAliveTimes(Channel socket) {
     if (socket instanceof NioSocketChannel) {
       socket.config().setOption(NIO_KEEP_IDLE, KeepAlive.SECONDS);

@@ -26,7 +26,7 @@ import java.util.List;
  *
  * @param featureNegotiation whether the reply to IDENTIFY is JSON
  * @param heartbeatMillis time between heartbeats; 0 = no heartbeats
- * @param messageTimeoutMillis how long the client may hold a message
+ * @param messageTimeoutMillis how long a message may stay in flight before it is requeued
  * @param outputBufferMillis how long the server may buffer output; 0 = no buffering
  * @param messageIds whether an OK contains the message ID
  * @param timestamps whether the client asked if it may publish with timestamps
@@ -109,12 +109,12 @@ record NegotiatedSettings(
   }
 
   /**
-   * The filter for a SUB. Compilation is delayed until now, after the client has authenticated.
-   * Youzan's nsqd ignores a pattern with unknown syntax, and its Java client then filters by
-   * itself.
+   * Compiles and returns the filter for a SUB. Compilation is delayed until SUB, when the client
+   * has authenticated. For Youzan clients, a pattern with unknown syntax is ignored, as in Youzan's
+   * nsqd; Youzan's Java client then does the filtering itself.
    *
-   * @throws ProtocolException E_BAD_BODY if another client's pattern is invalid, or any is too
-   *     large
+   * @throws ProtocolException E_BAD_BODY if a pattern is too large, or if it is invalid and the
+   *     client is not a Youzan client
    */
   HeaderFilter validFilter() throws ProtocolException {
     try {
@@ -258,7 +258,10 @@ record NegotiatedSettings(
           features(broker, tlsOffered));
     }
 
-    /** A request can only raise the limit, and one that is too high gets the most allowed. */
+    /**
+     * The RDY limit to grant. A client can only raise the default limit, and a request that is too
+     * high is capped.
+     */
     private int readyCountMax(BrokerSettings broker) {
       long granted = Math.min(maxRdyCount, broker.maxNegotiatedRdyCount());
       return (int) Math.max(broker.maxRdyCount(), granted);
@@ -357,8 +360,9 @@ record NegotiatedSettings(
         @JsonProperty("filter_ext_key") String key, @JsonProperty("filter_data") String data) {}
 
     /**
-     * Whether the filter is empty. Youzan's nsqd also ignores one that lacks only its key or data,
-     * and its Java client relies on that: it sends a list as type 3, and filters by itself.
+     * Whether the filter counts as empty. Youzan's nsqd also ignores a filter that lacks just its
+     * key or just its data. Youzan's Java client relies on that: it sends a list filter as type 3,
+     * and does the filtering itself.
      */
     boolean isNone(boolean isYouzan) {
       boolean noKey = orElse(key, "").isEmpty();

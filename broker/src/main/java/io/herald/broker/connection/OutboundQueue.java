@@ -184,12 +184,17 @@ public final class OutboundQueue {
     owed.addLast(new Reply(null, null, frame, null));
   }
 
-  /** Marks the client as one that may not see all topics. */
+  /**
+   * Marks the client as one that may lack access to some topics, so that file paths are masked in
+   * its errors.
+   */
   void restrict() {
     isRestricted = true;
   }
 
-  /** What the client may learn from an error of the broker. */
+  /**
+   * A broker error as the client may see it: with file paths masked if the client is restricted.
+   */
   String disclosed(String error) {
     return isRestricted ? Secrets.maskPaths(error) : error;
   }
@@ -207,8 +212,8 @@ public final class OutboundQueue {
   /**
    * Sends all replies up to the first pending one.
    *
-   * @return the publish that has failed, or null. Its error must be the last reply on the
-   *     connection
+   * @return the publish that has failed, or null if none has. The error for a failed publish must
+   *     be the last reply on the connection
    */
   public Ticket sendReplies() {
     for (Reply head = owed.peekFirst(); head != null; head = owed.peekFirst()) {

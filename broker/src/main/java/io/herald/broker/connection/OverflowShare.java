@@ -1,9 +1,10 @@
 package io.herald.broker.connection;
 
 /**
- * The share of deliveries that low-priority messages get while normal messages are waiting. Normal
- * deliveries earn credit. Once there is enough, the overflow has a <em>turn</em>, in which it gets
- * a part of the ready count until the credit is spent. This works even with a ready count of one.
+ * The share of deliveries that low-priority messages get while normal messages are waiting. Each
+ * normal delivery earns credit for the overflow partition. Once there is enough credit, the
+ * overflow gets a <em>turn</em>: a part of the ready count, until the credit is spent. This works
+ * even with a ready count of one.
  *
  * <p>Not thread-safe.
  */
@@ -41,7 +42,8 @@ final class OverflowShare {
   /**
    * Counts delivered low-priority messages.
    *
-   * @param isSpare whether no normal message was waiting, in which case they leave no debt
+   * @param isSpare whether no normal message was waiting, in which case the credit does not go
+   *     below zero
    */
   void spend(int count, boolean isSpare, int readyCount) {
     credit = Math.max(credit - cost(count), isSpare ? 0 : -cost(readyCount));
@@ -50,7 +52,7 @@ final class OverflowShare {
     }
   }
 
-  /** Ends a turn that the overflow does not use. */
+  /** Ends the current turn, because the overflow partition is not using it. */
   void forfeit() {
     if (turn > 0) {
       grant(0);

@@ -58,10 +58,10 @@ import java.util.concurrent.atomic.AtomicReference;
  *       └──── all are finished, requeued or timed out ──► stopped
  * </pre>
  *
- * <p>The response therefore contains every in-flight message. The client can settle them through
- * any node, which contacts the channel ({@link io.herald.broker.request.Change.SettleMessages})
- * rather than this actor. If this node dies, the channel redelivers the messages, as it does when a
- * connection closes.
+ * <p>The reply waits until all messages that the channels sent have arrived, so it contains every
+ * in-flight message. The client can settle them through any node, which contacts the channel
+ * ({@link io.herald.broker.request.Change.SettleMessages}) rather than this actor. If this node
+ * dies, the channel redelivers the messages, as it does when a connection closes.
  */
 public final class PolledConsumer extends AbstractBehavior<Object> {
   /** The tick interval of {@link ReadyShares}. */
@@ -73,7 +73,10 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** Timeout for the reply from a node that may have sent more messages. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
-  /** Time for a topic to start or fail over. A shorter wait begins only with the subscription. */
+  /**
+   * Time allowed for a topic to start or fail over. If the client asks for a shorter wait, that
+   * wait starts only once the subscription has succeeded.
+   */
   private static final Duration START_TIME = Duration.ofSeconds(10);
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
@@ -196,10 +199,10 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(this::share); // used while RECEIVING
   private final List<Received> messages = new ArrayList<>();
-  private final ConnectionMemory unforeseen; // for partitions that were unknown at the start
+  private final ConnectionMemory unforeseen; // memory for partitions unknown at the start
   private long messageBytes;
   private long countedBytes; // see ClientMemory.recount
-  private boolean hasRequested; // whether the shares have the ready count
+  private boolean hasRequested; // whether the ready count was passed to ReadyShares
   private boolean hasResponded;
   private Phase phase = Phase.RECEIVING;
 
@@ -337,7 +340,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     } else if (message instanceof MoreWaits more) {
       shares.moreWaits(more.partition());
     } else if (message instanceof ChannelMoved moved) {
-      links.remove(moved.partition()); // the next owner redelivers the in-flight messages
+      links.remove(moved.partition()); // the next leader redelivers the in-flight messages
       shares.leave(moved.partition());
       if (phase == Phase.RECEIVING) {
         close(); // the client's next request finds the partition
@@ -364,8 +367,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   /**
-   * Sets the ready count. With an overflow, this waits for all partitions or for one tick, because
-   * the first to join would otherwise fill the request regardless of its priority.
+   * Sets the ready count. If the topic has an overflow partition, this waits until all partitions
+   * have joined or one tick has passed. Otherwise, the first partition to join would fill the
+   * request regardless of its priority.
    */
   private void requestMessages(boolean isOverdue) {
     if (hasRequested) {
@@ -376,7 +380,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     if (isOverdue || !hasOverflow || links.size() >= topic.partitions().size()) {
       hasRequested = true;
       int percent = hasOverflow ? topic.settings().overflowShare() : 0;
-      // Requests share no state, so the guaranteed share is rounded at random.
+      // Requests share no state, so round the overflow's guaranteed share randomly to make
+      // it correct on average.
       int guaranteed = (request.max() * percent + ThreadLocalRandom.current().nextInt(100)) / 100;
       shares.request(request.max(), guaranteed);
     }
@@ -460,8 +465,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       timers.cancel(Timer.TOO_LATE);
       timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
       answer.complete(List.copyOf(messages));
-      answer =
-          CompletableFuture.completedFuture(List.of()); // so that this actor does not retain them
+      answer = CompletableFuture.completedFuture(List.of()); // drops the reference to the messages
       messages.clear();
       ActorRef<Object> self = getContext().getSelf();
       var unused =

@@ -20,7 +20,7 @@ final class PublishReservation {
   private static final int TICK_BYTES_MIN = 6400;
 
   /**
-   * A sender may fall behind that rate by at most two seconds, no matter how fast it was before.
+   * The most credit that a fast sender can build up: two seconds' worth of {@code TICK_BYTES_MIN}.
    */
   private static final int CREDIT_BYTES_MAX = 20 * TICK_BYTES_MIN;
 
@@ -57,7 +57,7 @@ final class PublishReservation {
     } else if (messages > ClientMemory.PUBLISH_MESSAGES_MAX) {
       throw tooBig(ClientMemory.tooManyMessages(arriving.hasHeaders()));
     } else if (reservation != null) {
-      require(reservation.covers(bytes)); // it is larger than initially announced
+      require(reservation.covers(bytes)); // the publish has outgrown its first estimate
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
       throw tooBig(
           "%s of %s do not fit into the %s of memory for clients; restart the node with a larger HERALD_HEAP"
@@ -70,7 +70,7 @@ final class PublishReservation {
       boolean isTooNew =
           isFirstCommand && memory.isHalfFull() && !ofTopic.budget().isGuaranteed(bytes);
       require(!ofTopic.publishes().rejects(bytes) && !isTooNew);
-      reservation = ofTopic.publishes().enter(bytes, () -> {}); // picked up on the next tick
+      reservation = ofTopic.publishes().enter(bytes, () -> {}); // polled on each tick
     }
   }
 
@@ -95,7 +95,7 @@ final class PublishReservation {
     return reservation == null || reservation.isAdmitted();
   }
 
-  /** Whether a reservation is held or pending. If so, {@link #tick} must be called. */
+  /** Whether a reservation is granted or pending. If so, {@link #tick} must be called. */
   boolean isActive() {
     return reservation != null;
   }

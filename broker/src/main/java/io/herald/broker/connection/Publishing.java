@@ -48,12 +48,15 @@ import java.util.Optional;
  *   accept ──► Throttle ──► Collector ── send ──► AppendSender ──► OK
  * </pre>
  *
- * <p>A publish that cannot be sent yet is held, and blocks the later ones. A publish with a
+ * <p>A publish that cannot be sent yet is blocked, along with all later commands. A publish with a
  * deduplication key always becomes a separate append, because it may be a duplicate that must not
  * be stored again.
  */
 final class Publishing {
-  /** The smallest window for unacknowledged publishes, and the only one on the embedded store. */
+  /**
+   * The minimum size of the window for unacknowledged publishes. With the embedded store, the
+   * window never grows beyond this.
+   */
   private static final int WINDOW_BYTES_MIN = 1 << 20;
 
   /**
@@ -74,7 +77,7 @@ final class Publishing {
   private final boolean isStoreShared;
   private final SendWindow window = new SendWindow(WINDOW_BYTES_MIN);
   private PublishMetadata metadata;
-  private ClientAuth auth = ClientAuth.NONE; // the one that is in the metadata
+  private ClientAuth auth = ClientAuth.NONE; // the identity currently in the metadata
   private String clientId = ""; // on an ordered topic, clients with the same ID share a partition
 
   private boolean warnsUser;
@@ -95,7 +98,7 @@ final class Publishing {
 
   private long collectedBytes; // bytes that the collectors will add to unansweredBytes
 
-  /** The event that the held command is waiting for. */
+  /** The event that the blocked command is waiting for. */
   private enum WaitsFor {
     /** Waiting for the replies to earlier appends. */
     ANSWERS,
@@ -151,7 +154,7 @@ final class Publishing {
     }
     Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
-      send(); // the earlier publishes must get lower tokens than the failure
+      send(); // earlier publishes must be numbered before the failure, so they do not fail too
       refuse(command, Reason.RATE_LIMITED, verdict.reason());
       return;
     }
@@ -344,10 +347,11 @@ final class Publishing {
   }
 
   /**
-   * Whether so much data is unacknowledged that reading from the socket must pause. The window
-   * grows only within the topic's minimum of the budget, so that it slows down no other topic.
+   * Whether so much data is unacknowledged that reading from the socket must pause. The window may
+   * grow only while the topic stays within its guaranteed minimum of the memory budget, so that it
+   * cannot slow down other topics.
    *
-   * @param memory the view that this connection is charged to
+   * @param memory the memory account that this connection is charged to
    */
   boolean isFull(ClientMemory memory) {
     long bytes = sender.unansweredBytes();
@@ -357,17 +361,17 @@ final class Publishing {
     return bytes > 0 && memory.isHalfFull();
   }
 
-  /** Whether a command is held, in which case later commands must not be executed. */
+  /** Whether a command is blocked, in which case later commands must not be executed. */
   boolean isWaiting() {
     return held != null;
   }
 
-  /** Whether the held command waits for its topic's publish limit. */
+  /** Whether the blocked command is waiting for its topic's rate limit. */
   boolean isThrottled() {
     return held != null && heldFor == WaitsFor.LIMIT;
   }
 
-  /** Whether the held command waits for its topic to open. */
+  /** Whether the blocked command is waiting for its topic to open. */
   boolean awaitsTopic() {
     return held != null && heldFor == WaitsFor.TOPIC;
   }
@@ -376,7 +380,7 @@ final class Publishing {
     return throttle;
   }
 
-  /** Retries the held command and returns whether it succeeded. */
+  /** Retries the blocked command and returns whether it succeeded. */
   boolean resume() {
     if (held == null || heldFor == WaitsFor.TOPIC) {
       return false;
@@ -389,12 +393,15 @@ final class Publishing {
     return held == null;
   }
 
-  /** Whether a publish is held, or waits to be resent. */
+  /** Whether a publish is blocked or is waiting to be resent. */
   boolean hasUnsent() {
     return held != null || sender.isWaiting();
   }
 
-  /** Rejects those publishes, because the client may have left. */
+  /**
+   * Rejects the publishes that are blocked or waiting to be resent, because the client may have
+   * disconnected.
+   */
   void discardUnsent() {
     BrokerException error = Cancellation.error();
     sender.failWaiting(error);
@@ -403,7 +410,7 @@ final class Publishing {
     }
   }
 
-  /** Drops the held command when the connection closes. */
+  /** Drops the blocked command when the connection closes. */
   void ended() {
     held = null;
     throttle.release();
@@ -460,8 +467,8 @@ final class Publishing {
   }
 
   /**
-   * Retries publishes that are waiting for a partition. Returns whether the held command now has a
-   * reply.
+   * Retries publishes that are waiting for a partition. Returns whether the blocked command has now
+   * been sent or rejected.
    */
   boolean tick() {
     sender.tick();

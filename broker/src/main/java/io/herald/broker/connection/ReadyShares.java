@@ -22,15 +22,16 @@ import java.util.List;
  * </pre>
  *
  * <p>Shares start out equal. A partition is <em>starved</em> if its share is full and more messages
- * wait. Its share then doubles with each reply, up to an equal part of the ready count, and the
- * other partitions report what each FIN frees. Unused RDY thus reaches a waiting message within a
- * few round trips. What no partition needs is spread over all of them, which saves the next message
- * those round trips. If there are more busy partitions than the ready count, they take turns.
+ * are waiting. Its share then doubles with each reply, up to an equal part of the ready count, and
+ * the other partitions report the capacity that each FIN frees. Unused capacity thus reaches a
+ * waiting message within a few round trips. Capacity that no partition needs is spread over all of
+ * them, so that the next message does not have to wait for those round trips. If there are more
+ * busy partitions than the ready count, they take turns.
  *
  * <p>The overflow partition has low priority. While other partitions have messages waiting, it gets
  * only its {@link OverflowShare}. Otherwise, it is a partition like any other.
  *
- * <p>This class has no clock; its owner calls {@link #tick} every 100 ms. Not thread-safe.
+ * <p>This class has no clock; the caller invokes {@link #tick} every 100 ms. Not thread-safe.
  */
 public final class ReadyShares {
   /** Ticks after which an unconfirmed ready count is resent. */
@@ -44,9 +45,9 @@ public final class ReadyShares {
   private final OverflowShare guaranteed = new OverflowShare();
   private Share overflow; // null if there is none
   private boolean isOneRequest;
-  private boolean isUneven; // shares have moved to a backlog, and were not spread again since
+  private boolean isUneven; // shares favor busy partitions, and have not been evened out since
   private int expected; // the number of partitions that should have joined
-  private int graceTicks; // for how much longer the overflow waits for them
+  private int graceTicks; // how much longer the overflow waits for the others to join
   private int readyCount;
   private int first; // the share that is served first if there is not enough for all
 
@@ -63,11 +64,11 @@ public final class ReadyShares {
     int given; // the last ready count that was sent to it
     int bound; // the most it may have in flight
     int inFlight; // as of its last reply
-    int used; // the most that it is known to have used at once since the last tick
+    int used; // the highest known in-flight count since the last tick
     int usedBefore; // the same for the tick before
     int unanswered;
     int quietTicks; // since its last query or reply
-    boolean isAsked; // must be queried at least once, or it never reports waiting messages
+    boolean isAsked; // was queried; until then, it never reports waiting messages
     boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity
     boolean isSettled; // had settlements since the last query
@@ -84,7 +85,10 @@ public final class ReadyShares {
       return wants && inFlight >= given;
     }
 
-    /** Whether to ask what its settlements have freed, because another share can use that. */
+    /**
+     * Whether to ask the partition how much capacity its settlements have freed, because another
+     * partition could use that capacity.
+     */
     boolean mayHaveFreed(int starvedCount) {
       return isSettled && unanswered == 0 && (isDraining() || starvedCount > (isStarved() ? 1 : 0));
     }
@@ -101,7 +105,7 @@ public final class ReadyShares {
   /** Adds a partition, which has no ready count yet. */
   public void join(int partition) {
     if (partition == MessageId.OVERFLOW_PARTITION) {
-      for (Share share : shares) { // the replies of a single partition were ignored
+      for (Share share : shares) { // replies were ignored while there was only one partition
         share.isAsked = false;
         share.isKnown = false;
       }
@@ -126,8 +130,8 @@ public final class ReadyShares {
   }
 
   /**
-   * Sets the number of partitions, including the overflow. An overflow that joins before the others
-   * waits for them for up to a second, because they may have a backlog.
+   * Sets the number of partitions, including the overflow. If the overflow joins first, it waits up
+   * to a second for the other partitions, because they may have a backlog.
    */
   void expect(int partitions) {
     expected = partitions;
@@ -157,7 +161,7 @@ public final class ReadyShares {
 
   /** Handles RDY. */
   public void ready(int count) {
-    if (isReady() != (count > 0)) { // partitions without a share must also learn of this
+    if (isReady() != (count > 0)) { // also tell partitions whose share is zero
       shares.forEach(share -> share.isAsked = false);
     }
     readyCount = count;
@@ -235,7 +239,7 @@ public final class ReadyShares {
     if (starvedCount() > 0) {
       rebalance();
     } else {
-      apply(); // only a tick spreads the shares again, to prevent flapping
+      apply(); // only a tick evens out the shares, to prevent flapping
     }
   }
 
@@ -244,7 +248,7 @@ public final class ReadyShares {
     Share share = find(partition);
     if (share != null && !share.wants) {
       share.wants = true;
-      share.isSettled = true; // the next query checks the assumption that it is full
+      share.isSettled = true; // assumed to be full; the next query verifies that
       share.inFlight = Math.max(share.inFlight, share.given);
       share.used = Math.max(share.used, Math.max(1, share.given));
       rebalance();
@@ -274,7 +278,8 @@ public final class ReadyShares {
       share.usedBefore = share.used;
       share.used = share.inFlight;
     }
-    // Its messages may be unreadable for now, which must not hold up the others.
+    // End an unused overflow turn. The overflow's messages may be unreadable for now, which
+    // must not block the other partitions.
     if (overflow != null && overflow.wants && overflow.usedBefore < overflow.given) {
       guaranteed.forfeit();
     }
@@ -310,7 +315,7 @@ public final class ReadyShares {
     }
   }
 
-  /** Whether there is nothing to divide. */
+  /** Whether there is only one partition, so that the ready count need not be divided. */
   private boolean isSingle() {
     return shares.size() == 1 && overflow == null;
   }
@@ -327,7 +332,10 @@ public final class ReadyShares {
     return count;
   }
 
-  /** A backlog does not count while it uses none of its share, such as one for another filter. */
+  /**
+   * Whether a normal-priority partition may have a backlog. A partition that uses none of its share
+   * does not count; its backlog may match only another consumer's filter, for example.
+   */
   private boolean hasNormalBacklog() {
     for (int n = 0; n < normalCount(); n++) {
       Share share = shares.get(n);
@@ -350,7 +358,7 @@ public final class ReadyShares {
     }
     rest = shareAmongBusy(count, rest);
     isUneven = rest < readyCount || count < shares.size();
-    for (int n = 0; n < shares.size() && isUneven; n++) { // what is in flight cannot be reassigned
+    for (int n = 0; n < shares.size() && isUneven; n++) { // in-flight capacity cannot move
       Share share = at(n);
       int held = Math.min(rest, Math.max(0, share.inFlight - share.target));
       share.target += n < count ? held : 0;
@@ -363,8 +371,8 @@ public final class ReadyShares {
   }
 
   /**
-   * Gives the busy ones among the first {@code count} shares equal targets, but none more than it
-   * needs; returns the rest.
+   * Gives equal targets to the busy partitions among the first {@code count}, but no more than each
+   * needs. Returns the ready count that is left over.
    */
   private int shareAmongBusy(int count, int available) {
     int takers = 0;
@@ -387,7 +395,10 @@ public final class ReadyShares {
     return rest;
   }
 
-  /** A partition may have a backlog and still use little, for example if it has only one key. */
+  /**
+   * The ready count that a partition can use, estimated from its recent usage. A partition with a
+   * backlog may still use little, for example if all its messages have the same key.
+   */
   private long need(Share share) {
     if (!share.wants) {
       return 0;

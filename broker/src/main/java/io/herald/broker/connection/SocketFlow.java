@@ -76,14 +76,14 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private static final long LINGER_MILLIS = 5000;
 
   /**
-   * Time for the client to switch to compression after the last uncompressed bytes. The greeting is
-   * delayed this long unless either side sends something first.
+   * Time for the client to switch to compression after the last uncompressed bytes. The greeting
+   * (the first compressed OK) is delayed this long unless either side sends something first.
    */
   private static final long SWITCH_MILLIS = 10;
 
   private static final String BRIDGE = "bridge";
 
-  /** Sent through each new layer. */
+  /** The OK that is sent through each new TLS or compression layer. */
   private static final byte[] GREETING = FrameEncoder.response("OK");
 
   private final Inlet<Output> toSocket = Inlet.create("toSocket");
@@ -109,7 +109,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     return new Logic();
   }
 
-  /** Reads ahead until the next pull, to see the end of the input. Call this on the event loop. */
+  /**
+   * Keeps reading from the socket until the next pull, to detect the end of the input. Call this on
+   * the event loop.
+   */
   Input readAhead() {
     Input input = Input.of(bridge.inputEnded || !channel.isActive(), bridge.arrivedBytes, memory);
     bridge.isReadingAhead = input == Input.OPEN && !bridge.isStopped;
@@ -134,9 +137,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   /**
-   * Reads small chunks while client memory is half full, because many clients may have to wait.
-   * Otherwise the connections divide their budget, because with io_uring even an idle one holds a
-   * read buffer.
+   * Limits the size of read buffers. While client memory is at least half full, reads are small,
+   * because many clients may have to wait. Otherwise, the size shrinks as the connection budget
+   * fills up, because with io_uring even an idle connection pins a read buffer.
    */
   private static final class LowMemoryHandle extends DelegatingHandle implements ExtendedHandle {
     private final ExtendedHandle usual;
@@ -176,8 +179,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     private boolean arrivalAnnounced;
 
     /**
-     * Whether a greeting is waiting for the client to switch to compression. Some clients would
-     * otherwise read it together with the uncompressed reply.
+     * Whether the first compressed OK is being delayed until the client has switched to
+     * compression. Some clients would otherwise read it together with the uncompressed reply.
      */
     private boolean isGreetingHeld;
 
@@ -310,8 +313,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
           channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, MILLISECONDS);
       channel
           .closeFuture()
-          .addListener(
-              closed -> linger.cancel(false)); // otherwise the timer would keep this in memory
+          .addListener(closed -> linger.cancel(false)); // or the timer would keep this in memory
       completeStage();
     }
 

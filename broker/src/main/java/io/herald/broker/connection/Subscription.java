@@ -42,8 +42,9 @@ import java.util.function.IntPredicate;
  *                                         ◄───── RDY              divided by {@link ReadyShares}
  * </pre>
  *
- * <p>When a partition moves, its next owner redelivers the in-flight messages. Until the connection
- * has resubscribed, FIN, REQ and TOUCH for these messages are rejected as if they had timed out.
+ * <p>When a partition moves, its next leader redelivers the in-flight messages. Until the
+ * connection has resubscribed, FIN, REQ and TOUCH for these messages are rejected as if they had
+ * timed out.
  *
  * <p>Mailboxes are unbounded, so the socket is not read while the channels are far behind ({@link
  * #isFull}). A channel's reply to a ready count acknowledges all earlier commands.
@@ -88,7 +89,7 @@ public final class Subscription {
   private final Consumer<ActorRef<?>> watch;
   private final ReadyShares shares = new ReadyShares(this::ready);
   private final Deque<Run> unwritten = new ArrayDeque<>();
-  private Link[] links = new Link[2]; // by slot
+  private Link[] links = new Link[2]; // indexed by slotOf
   private int linkCount;
   private int unsubscribed; // links without a channel
   private int retryInTicks; // 0 = nothing to retry
@@ -179,7 +180,10 @@ public final class Subscription {
     }
   }
 
-  /** A partition's position in an array, which stays short because the overflow is first. */
+  /**
+   * A partition's index in {@code links}. The overflow has a high partition number, so it is mapped
+   * to 0 to keep the array short.
+   */
   private static int slotOf(int index) {
     return index == MessageId.OVERFLOW_PARTITION ? 0 : index + 1;
   }
@@ -230,8 +234,8 @@ public final class Subscription {
   }
 
   /**
-   * Whether executed commands may still be charged to {@link ClientMemory} because they are
-   * unacknowledged.
+   * Whether to request acknowledgments, because enough commands are unacknowledged to be charged to
+   * {@link ClientMemory}, although the channels may have executed them already.
    */
   private boolean needsAnswers() {
     return unrequestedBytes >= ClientMemory.SMALL_BYTES;
@@ -302,7 +306,7 @@ public final class Subscription {
       return;
     }
     if (!channel.equals(link.channel)) {
-      return; // the old channel of a partition that has already been handled
+      return; // a late notice from a channel that has already been replaced
     }
     link.channel = null;
     link.gone = channel;

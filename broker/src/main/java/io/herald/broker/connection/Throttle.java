@@ -10,27 +10,27 @@ import io.herald.protocol.command.ClientCommand.Publish;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Lets a connection's publish wait for its {@link PublishAdmission}: charges its memory, and times
- * the retries.
+ * Delays a connection's publish until {@link PublishAdmission} admits it. Charges the delayed
+ * publish to a memory budget, and decides when to check it again.
  */
 final class Throttle {
   private static final long RETRY_MILLIS_MIN = 10;
 
-  /** A held publish notices a changed limit within this time, plus the jitter. */
+  /** A delayed publish is checked against the current limit at least this often, plus jitter. */
   private static final long RETRY_MILLIS_MAX = 100;
 
   /** Without jitter, the same connection would always be the first to ask for new tokens. */
   private static final long JITTER_MILLIS = 50;
 
   /**
-   * While a limit is exhausted, a new connection gets no burst: its first publish waits until its
-   * share has covered it, but at most this long. A client that reconnects in a tight loop thus
-   * stores no copies.
+   * The maximum delay of a new connection's first publish. While a rate limit is exhausted, a new
+   * connection gets no burst allowance: its first publish waits until the connection's share of the
+   * rate covers it. This keeps a client that reconnects in a tight loop from storing duplicates.
    */
   private static final long TURN_MILLIS_MAX = 250;
 
   private final PublishAdmission admission;
-  private HeapBudget heldBudget; // the view of the topic that was held last
+  private HeapBudget heldBudget; // budget view for the topic of the last delayed publish
 
   private boolean isStopping;
   private boolean isNew = true; // no limit has been applied to the connection yet
@@ -39,9 +39,9 @@ final class Throttle {
   /** The verdict on the latest publish; null if no limit has been applied to it. */
   private Verdict verdict;
 
-  private Demand held; // null until a held publish is checked again
+  private Demand held; // of the delayed publish; null until it is checked again
   private long heldBytes; // charged to heldBudget
-  private int inputBytes; // the part of heldBytes that follows the publish
+  private int inputBytes; // the part of heldBytes for input buffered behind the publish
 
   Throttle(PublishAdmission admission, ClientMemory memory) {
     this.admission = admission;
@@ -49,9 +49,9 @@ final class Throttle {
   }
 
   /**
-   * Applies the limit to a publish.
+   * Applies the topic's rate limit to a publish.
    *
-   * @param isRetry whether the previous call was for the same publish, which has been copied since.
+   * @param isRetry whether the previous call was for the same publish (the command may be a copy).
    *     A publish is counted only once, even if it waits for something else afterward
    */
   Verdict check(Publish command, boolean isRetry) {
@@ -100,7 +100,10 @@ final class Throttle {
         sizes -> command.forEachBody((array, from, length) -> sizes.accept(length)));
   }
 
-  /** Held publishes may use only a part of the client memory, or they would block other topics. */
+  /**
+   * Whether there is memory to delay this publish. Delayed publishes may use only part of the
+   * client memory, or they would block other topics.
+   */
   private Waiting canHold(Publish command) {
     long used = heldBudget.bytes();
     return used == 0
@@ -114,14 +117,14 @@ final class Throttle {
     return (long) command.bodyBytes() + command.headers().sizeBytes();
   }
 
-  /** Charges the input that waits behind the held publish. */
+  /** Charges the input that is buffered behind the delayed publish to the memory budget. */
   void holdInput(int bytes) {
     heldBudget.add((long) bytes - inputBytes);
     heldBytes += (long) bytes - inputBytes;
     inputBytes = bytes;
   }
 
-  /** When to check a held publish again, in milliseconds. */
+  /** How long to wait before checking a delayed publish again, in milliseconds. */
   long retryMillis() {
     if (turnMillis > 0) {
       return turnMillis;
@@ -130,12 +133,12 @@ final class Throttle {
         + ThreadLocalRandom.current().nextLong(JITTER_MILLIS);
   }
 
-  /** Lets publishes through that would have to wait, because the node is stopping. */
+  /** Called when the node is stopping. From then on, publishes are admitted instead of delayed. */
   void stop() {
     isStopping = true;
   }
 
-  /** Releases the memory of the held publish, if there is one. */
+  /** Releases the memory charged for the delayed publish, if there is one. */
   void release() {
     if (heldBytes > 0) {
       heldBudget.add(-heldBytes);

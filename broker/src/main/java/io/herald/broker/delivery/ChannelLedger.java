@@ -87,7 +87,7 @@ public final class ChannelLedger {
     /**
      * Receives an event for a message.
      *
-     * @param consumer the consumer that held it, or {@link #NO_CONSUMER}
+     * @param consumer the consumer that had the message in flight, or {@link #NO_CONSUMER}
      */
     void onEvent(MessageEvent what, long offset, long consumer, int attempts);
   }
@@ -136,7 +136,7 @@ public final class ChannelLedger {
 
   /**
    * Adds a consumer with ready count 0. In an unordered channel, it receives new messages only if
-   * no nearer consumer has capacity.
+   * no consumer with a closer {@code proximity} has capacity.
    *
    * @param sampleRate percentage of messages that it receives, 1..99; 0 = all
    */
@@ -146,10 +146,10 @@ public final class ChannelLedger {
   }
 
   /**
-   * Adds a consumer that may be one request of a polling client.
+   * Adds a consumer, which is either a connection or a single request from a polling client.
    *
-   * @param poller equal for all requests of that client, which are measured together; null for a
-   *     connection
+   * @param poller identifies the polling client, so that its speed is measured across all of its
+   *     requests; null for a connection
    */
   public void addConsumer(
       long consumer, long msgTimeoutMillis, int sampleRate, Proximity proximity, Object poller) {
@@ -157,8 +157,9 @@ public final class ChannelLedger {
   }
 
   /**
-   * Gives the next turn to a different consumer in each partition. Otherwise, consecutive messages
-   * in different partitions would all go to the same one. Call this after adding a connection.
+   * Starts the round-robin at a different consumer in each partition. Otherwise, consecutive
+   * messages in different partitions would all go to the same consumer. Call this after adding a
+   * connection.
    */
   public void staggerTurns(int partition) {
     dispatcher.staggerTurns(partition);
@@ -168,7 +169,7 @@ public final class ChannelLedger {
    * Removes a consumer and requeues its messages immediately (nsqd waits for their timeout). They
    * count as failed, because one of them may have crashed the consumer.
    *
-   * @return the number of messages that it held
+   * @return the number of messages that the consumer had in flight
    */
   public int removeConsumer(long consumer) {
     return remove(consumer, DeadLetterReason.LEFT);
@@ -178,7 +179,7 @@ public final class ChannelLedger {
    * Removes a consumer whose node has failed or become unreachable. Its messages are requeued and
    * do not count as failed.
    *
-   * @return the number of messages that it held
+   * @return the number of messages that the consumer had in flight
    */
   public int loseConsumer(long consumer) {
     return remove(consumer, DeadLetterReason.NOT_FINISHED);
@@ -221,25 +222,26 @@ public final class ChannelLedger {
   }
 
   /**
-   * Sets a ready count of 0 for a consumer that will raise it if messages wait in this partition.
+   * Sets the ready count to 0 for a consumer whose whole ready count is assigned to other
+   * partitions. The consumer will raise the count here if messages are waiting in this partition.
    */
   public void readyElsewhere(long consumer) {
     dispatcher.ready(consumer, 0, true);
   }
 
-  /** Sets the time of the FINs and REQs that follow, which measure their consumer's speed. */
+  /** Sets the time of the FINs and REQs that follow, which is used to measure consumer speed. */
   public void respondingAt(long nowMillis) {
     dispatcher.slow.timeIs(nowMillis);
   }
 
-  /** Records a FIN, REQ or TOUCH for a message that the consumer no longer holds. */
+  /** Records a FIN, REQ or TOUCH for a message that the consumer no longer has in flight. */
   public void respondedLate(long consumer) {
     dispatcher.slow.alive(dispatcher.find(consumer).client);
   }
 
   /**
-   * Finds the {@link SlowConsumers} and limits their keys. Call this before each round of
-   * deliveries.
+   * Detects {@link SlowConsumers} and limits how many ordering keys they may have in flight. Call
+   * this before each round of deliveries.
    *
    * @return whether {@link #isSlow} may have changed for any consumer
    */
@@ -375,7 +377,7 @@ public final class ChannelLedger {
 
   /** Skips unread messages up to {@code upTo}, for any reason. */
   public void skipUnread(long upTo, Outcome why) {
-    if (upTo > messages.end()) { // otherwise the open span must stay open
+    if (upTo > messages.end()) { // if nothing is skipped, the parked span must stay open
       recordRemoval(why, messages.end(), upTo);
       parked.close();
       newMessages.skip(upTo);
@@ -421,9 +423,10 @@ public final class ChannelLedger {
   }
 
   /**
-   * Checks a fetched message as if it were new, because the channel's state for it can be lost in a
-   * power failure. Defers it if it is not due yet, and skips it if it is for another channel. In an
-   * ordered channel, it may have to wait for its key.
+   * Checks whether a message fetched for redelivery may be delivered. It gets the same checks as a
+   * new message, because a power failure can lose the channel's state for it. The message is
+   * deferred if it is not due yet, and skipped if it is addressed to another channel. In an ordered
+   * channel, it may have to wait for its key.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
    * @return whether it can be delivered now
@@ -440,8 +443,9 @@ public final class ChannelLedger {
       return false;
     } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
         || messages.slots(slot).failures[UnfinishedMessages.index(slot)] > 0) {
-      // A failure proves that it was due once, before the clock went back. An attempt does not:
-      // recovery assumes one for a message whose cancellation was lost.
+      // A failed delivery proves that the message was already due before the clock went back.
+      // The attempt count is no proof: recovery assumes one attempt for a message whose
+      // cancellation was lost.
       return true;
     }
     redeliveries.deferAsNew(offset, dueMillis);
@@ -499,8 +503,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Sets a message aside that could not be fetched. It keeps its key and its attempt count, and
-   * uses no capacity.
+   * Sets aside a message that could not be fetched. It still blocks later messages with its key and
+   * keeps its attempt count, but it uses no capacity.
    */
   public void unreadable(long offset) {
     if (messages.state(messages.find(offset)) == FETCHING) {
@@ -556,9 +560,10 @@ public final class ChannelLedger {
   }
 
   /**
-   * Takes back all messages that wait for the dead-letter topic, because it rejects them. A message
-   * that an operator has skipped blocks its key again. The others repeat their last attempt, under
-   * the same number, because go-nsq and pynsq discard a message with too many attempts.
+   * Returns all pending dead letters to the channel, because the dead-letter topic rejects them. A
+   * message that an operator has skipped blocks its key again. The others are redelivered with the
+   * same attempt count as last time, because go-nsq and pynsq discard a message with too many
+   * attempts.
    */
   public void returnDeadLetters() {
     for (long offset : deadLetters.take(Integer.MAX_VALUE)) {
@@ -613,7 +618,7 @@ public final class ChannelLedger {
   /**
    * Finishes a waiting, blocked or unread message, so that it is never delivered.
    *
-   * @param atMillis the time for its trace; 0 = unknown
+   * @param atMillis the time to show in the message's trace; 0 = unknown
    * @return false if it is in another state, or if too many unread messages have been dropped
    */
   public boolean drop(long offset, Outcome why, long atMillis) {
@@ -653,7 +658,7 @@ public final class ChannelLedger {
 
   // ---- FIN, REQ and TOUCH
 
-  /** Handles FIN; returns false if this consumer does not hold the message. */
+  /** Handles FIN; returns false if this consumer does not have the message in flight. */
   public boolean finish(long consumer, long offset) {
     return window.finish(consumer, offset);
   }
@@ -662,15 +667,17 @@ public final class ChannelLedger {
    * Handles REQ. Without a delay, the message goes to the end of the queue; otherwise it is
    * deferred.
    *
-   * @return false if this consumer does not hold the message, or if too many messages are deferred
+   * @return false if this consumer does not have the message in flight, or if too many messages are
+   *     deferred
    */
   public boolean requeue(long consumer, long offset, long delayMillis, long nowMillis) {
     return requeue(consumer, offset, delayMillis, Integer.MAX_VALUE, "", nowMillis);
   }
 
   /**
-   * Handles REQ with a reason for the failure. A message with an ordering key delays the rest of
-   * that key, so its delay is capped at one second, and the cap doubles with each further failure.
+   * Handles REQ with a reason for the failure. A message with an ordering key delays all later
+   * messages with that key, so its delay is capped at one second, and the cap doubles with each
+   * further failure.
    *
    * @param attemptsMax number of failed deliveries after which the message is dead-lettered, in
    *     addition to {@link #limitAttempts}
@@ -761,8 +768,8 @@ public final class ChannelLedger {
   /**
    * Drops all messages below {@code upTo}, as {@link #empty} does, because the topic is full.
    *
-   * @param foreign unread messages for other channels, which count as skipped
-   * @return the number of unfinished ones, which count as dropped
+   * @param foreign unread messages addressed to other channels, which count as skipped
+   * @return the number of this channel's unfinished messages that were dropped
    */
   public long dropBelow(long upTo, OffsetRanges foreign) {
     long notForIt = newMessages.skip(foreign.within(messages.end(), upTo));
@@ -781,7 +788,7 @@ public final class ChannelLedger {
         changes.outcomes.add(why, at, 0);
       }
       for (DeferredSpan span : DeferredSpan.within(parked.spans(), from, end)) {
-        // Consumers may have finished the other messages between its bounds.
+        // Unless all offsets in the span are parked, consumers may have finished some of them.
         boolean isSolid = !span.isEstimate() && span.count() == span.to() - span.from();
         changes.outcomes.add(
             isSolid ? why : Outcome.ENDED, OffsetRanges.of(span.from(), span.to()));
@@ -795,8 +802,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Finishes the messages at these offsets that have been read, in any state, because their bytes
-   * are permanently lost. Later FINs for them fail. The caller skips the unread ones in due course.
+   * Finishes messages whose bytes are permanently lost. This affects only messages that the channel
+   * has read, in any state, and later FINs for them fail. The caller skips the unread ones later.
    *
    * @param offsets all lost offsets of the partition
    */
@@ -812,7 +819,7 @@ public final class ChannelLedger {
     parked.remove(offsets);
   }
 
-  /** The offsets of the last call to {@link #lose}. */
+  /** The offsets passed to the last call of {@link #lose}. */
   public OffsetRanges lost() {
     return lost;
   }
@@ -824,7 +831,7 @@ public final class ChannelLedger {
         + parked.countWithin(offsets);
   }
 
-  /** The offsets that are unread and not cancelled, up to a limit. */
+  /** The given offsets that are unread, not cancelled, and below {@code upTo}. */
   public OffsetRanges unreadWithin(OffsetRanges offsets, long upTo) {
     OffsetRanges unread = offsets.within(readOffset(), upTo);
     return unread.isEmpty() ? unread : unread.without(OffsetRanges.copyOf(cancelledUnread));
@@ -846,8 +853,9 @@ public final class ChannelLedger {
   }
 
   /**
-   * Moves the channel. Messages that become unread are delivered as attempt 1. If they or the
-   * skipped ones are in flight, their FIN fails, unless the consumer receives the message again.
+   * Moves the channel's read position. Messages that become unread are delivered as attempt 1. If a
+   * rewound or skipped message is in flight, its FIN fails, unless the consumer has received the
+   * message again.
    *
    * <p>Call this only when the seek has been stored and no flush is in progress, because the flush
    * would restore the old position.
@@ -903,7 +911,10 @@ public final class ChannelLedger {
     changes.observer(observer);
   }
 
-  /** Notes that a consumer's FIN has probably discarded this message. */
+  /**
+   * Records that a client library has probably discarded this message, with a FIN, because it had
+   * too many attempts.
+   */
   public void gaveUp(long offset, long nowMillis) {
     changes.outcomes.add(Outcome.GAVE_UP, offset, nowMillis);
   }
@@ -932,8 +943,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * The first message that is neither finished nor deferred; the next unread one if there is none.
-   * Scans the unfinished messages if the first one is deferred.
+   * The offset of the first message that is neither finished nor deferred, or the next unread
+   * offset if there is none. Scans the unfinished messages if the first one is deferred.
    */
   public long oldestDue() {
     long first = messages.count(DEFERRED) == 0 ? messages.floor() : messages.firstExcept(DEFERRED);
@@ -944,12 +955,15 @@ public final class ChannelLedger {
     return window.isPaused();
   }
 
-  /** Ends each offer early while this condition holds, but not before its first message. */
+  /** Makes {@link #offer} stop early, after at least one message, while this condition is true. */
   public void yieldWhen(BooleanSupplier condition) {
     dispatcher.yieldWhen(condition);
   }
 
-  /** Messages that are ready, unreadable, blocked, or waiting for their key or dead letter. */
+  /**
+   * The number of messages that are ready, unreadable, blocked, waiting for their key, or being
+   * dead-lettered.
+   */
   public int waitingCount() {
     return readyCount()
         + redeliveries.unreadable.size()
@@ -984,7 +998,7 @@ public final class ChannelLedger {
     return window.count();
   }
 
-  /** The number of messages that this consumer holds; 0 if it is unknown. */
+  /** The number of messages that this consumer has in flight; 0 for an unknown consumer. */
   public int inFlightCount(long consumer) {
     ConsumerShare share = dispatcher.find(consumer);
     return share == null ? 0 : share.inFlight;

@@ -37,7 +37,7 @@ final class CursorChanges {
   final Outcomes outcomes;
   private long flushedFloor;
   private long flushedReadTo;
-  private CursorAdvanced inProgress; // null = none
+  private CursorAdvanced inProgress; // the flush being written; null = none
   private long begunNumber; // see CursorAdvanced.number
   private long confirmedNumber;
   private boolean isDirty;
@@ -62,7 +62,6 @@ final class CursorChanges {
     flushedDroppedCount = droppedCount;
   }
 
-  /** Sets the observer; null disables tracing. */
   void observer(MessageObserver newObserver) {
     observer = newObserver;
   }
@@ -71,7 +70,10 @@ final class CursorChanges {
     return observer != null;
   }
 
-  /** Records that a message with a slot was finished. Invalidates slot numbers. */
+  /**
+   * Records that a message with a slot in {@link UnfinishedMessages} was finished. Slot numbers
+   * obtained before this call become invalid.
+   */
   void finished(long offset) {
     finished.add(offset);
     isDirty = true;
@@ -156,7 +158,8 @@ final class CursorChanges {
     }
     inProgress = drain(counters);
     if (inProgress != null && ledger.order.isOn()) {
-      // If an earlier flush is lost, this one must not finish later messages of the same keys.
+      // Number the flush, so that only its ack floor applies if an earlier flush is lost.
+      // Otherwise, it could finish a key's later messages while earlier ones are redelivered.
       inProgress = inProgress.numbered(++begunNumber, confirmedNumber);
     }
     return inProgress;
@@ -165,8 +168,8 @@ final class CursorChanges {
   private CursorAdvanced drain(Counters counters) {
     PendingMessages pending = changed.drain();
     if (!changed.isEmpty()) {
-      // Store the position only after all changed messages, because an unlisted message below it
-      // counts as due.
+      // Advance the stored read position only after all changed messages are stored. Recovery
+      // treats a message below that position as due unless the cursor lists its due time.
       OffsetRanges none = OffsetRanges.EMPTY;
       return new CursorAdvanced(
           flushedFloor,
@@ -190,7 +193,8 @@ final class CursorChanges {
     OffsetRanges nowSkipped = skipped.drain(floor);
     boolean isNothingRetired = nowDead.isEmpty() && nowExpired.isEmpty() && nowSkipped.isEmpty();
     boolean isNothingListed = ranges.isEmpty() && pending.isEmpty() && parked.covered().isEmpty();
-    // Keys are released only by a confirmation, because the channel then resumes delivery.
+    // Keys that wait for this flush need a write even if it is empty: only its confirmation
+    // releases them and makes the channel resume delivery.
     boolean isNeeded = !isNothingListed || !isNothingRetired || ledger.order.isStoring();
     if (isFlushedTo(floor, readTo) && !isNeeded) {
       return null;
@@ -287,7 +291,7 @@ final class CursorChanges {
   static final class FinishedOffsets {
     private static final int WORDS_MIN = 8;
     private static final int WORDS_MAX = UnfinishedMessages.RING_MAX / Long.SIZE;
-    private static final int NEWEST = 4; // number of ranges to try to extend before adding one
+    private static final int NEWEST = 4; // how many recent ranges add() tries to extend
 
     private final UnfinishedMessages messages;
     private final LongSupplier ackFloor;
@@ -330,7 +334,7 @@ final class CursorChanges {
       ends[rangeCount++] = end;
     }
 
-    /** Takes all ranges at or above the floor. */
+    /** Removes all offsets, and returns those at or above the floor. */
     OffsetRanges drain(long floor) {
       bitsToRanges(floor);
       bitsFrom = wordStart(messages.recent());
@@ -343,7 +347,7 @@ final class CursorChanges {
       return ranges;
     }
 
-    /** Removes the offsets at or after this one, because the channel reads from another offset. */
+    /** Removes the offsets at or after {@code from}, because a seek has moved the channel. */
     void removeFrom(long from) {
       OffsetRanges kept = drain(0).within(0, from);
       for (int i = 0; i < kept.rangeCount(); i++) {
@@ -464,8 +468,8 @@ final class CursorChanges {
    * stored yet.
    */
   static final class RetiredOffsets {
-    OffsetTally known; // all except the new ones
-    private long knownCount; // cached, because the channel publishes it after every event
+    OffsetTally known; // excludes the fresh ranges in starts and ends
+    private long knownCount; // cached, because the channel reports it after every event
     private OffsetRanges unstored = OffsetRanges.EMPTY; // offsets from a failed flush
     private long[] starts = new long[1];
     private long[] ends = new long[1];
@@ -539,7 +543,9 @@ final class CursorChanges {
       return count;
     }
 
-    /** Whether {@link #contains} may be wrong, because such old offsets are only counted. */
+    /**
+     * Whether the offset is too old to be tracked individually, so {@link #contains} may be wrong.
+     */
     boolean hasForgotten(long offset) {
       return offset < known.foldedTo();
     }

@@ -5,7 +5,7 @@ public enum DeadLetterReason {
   TIMED_OUT("timed out"),
   REQUEUED("requeued"),
   LEFT("consumer left"),
-  /** The node stopped, or the limit was set after the message had already reached it. */
+  /** The node stopped, or the attempt limit was set after the message had already reached it. */
   NOT_FINISHED("not finished");
 
   /** The string that is recorded in dead letters. */

@@ -18,7 +18,7 @@ public final class DedupWindow {
   /** The result of {@link #find} for an unknown key. */
   public static final long NONE = -1;
 
-  /** How long the keys of redriven messages are retained if those of clients are ignored. */
+  /** How long the keys of redriven messages are retained when deduplication is off for clients. */
   private static final long REDRIVE_WINDOW_MILLIS = 600_000;
 
   private final LongSupplier configuredMillis;
@@ -29,7 +29,9 @@ public final class DedupWindow {
 
   private record First(long offset, long millis) {}
 
-  /** Creates a window that expires keys only while {@code mayExpire} accepts their age. */
+  /**
+   * Creates a window whose keys expire only while {@code mayExpire} accepts the window's length.
+   */
   public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
     this(() -> windowMillis, () -> keysMax, mayExpire);
   }
@@ -41,7 +43,7 @@ public final class DedupWindow {
     this.mayExpire = mayExpire;
   }
 
-  /** Whether the keys of clients count. Those of redriven messages always do. */
+  /** Whether clients' publishes are deduplicated. Redriven messages always are. */
   public boolean isOn() {
     return configuredMillis.getAsLong() > 0;
   }

@@ -33,7 +33,7 @@ final class DeferredQueue {
     return 2L * Long.BYTES * dues.length;
   }
 
-  /** Releases the arrays if they are mostly empty. */
+  /** Shrinks the arrays if they are mostly empty. */
   void shrink() {
     if (UnfinishedMessages.isSparse(size, dues.length)) {
       dues = Arrays.copyOf(dues, 2 * size + 1);

@@ -9,17 +9,17 @@ import java.util.function.BooleanSupplier;
 /**
  * Distributes messages among the consumers that have capacity.
  *
- * <p>As in nsqd, they take turns, the nearest ones first, so a batch is divided into equal runs.
- * Three preferences apply to single messages: a redelivery goes to the consumer that has failed
- * least recently, the key of an ordered channel to the one that holds the fewest, and any other
- * message to an idle one. A consumer's capacity is its unused ready count, unless {@link
- * SlowConsumers} limits it in an ordered channel.
+ * <p>As in nsqd, consumers take turns, so a batch is divided into equal runs. The nearest consumers
+ * are served first. When a message is assigned individually, three preferences apply: a redelivery
+ * goes to the consumer that failed least recently, a message in an ordered channel goes to the
+ * consumer with the fewest in flight, and any other message goes to an idle consumer. A consumer's
+ * capacity is its unused ready count, unless {@link SlowConsumers} limits it in an ordered channel.
  */
-@SuppressWarnings("EnumOrdinal") // only an index, in the order of preference
+@SuppressWarnings("EnumOrdinal") // the ordinal of Proximity only indexes the rings, nearest first
 final class Dispatcher {
   /**
-   * Used in place of a filter mask: every consumer whose filter matches the message uses sampling
-   * and skips it.
+   * A special filter mask: the message matches some filters, but every consumer with such a filter
+   * skips it because of sampling.
    */
   private static final long SAMPLED_AWAY = Long.MIN_VALUE;
 
@@ -61,8 +61,8 @@ final class Dispatcher {
     SlowConsumers.Client client;
     int filter; // filter number; 0 = none
     int readyCount; // RDY: the upper limit for inFlight
-    boolean isReadyElsewhere; // other partitions have all of its ready count
-    int limit = SlowConsumers.NO_LIMIT; // another upper limit for inFlight
+    boolean isReadyElsewhere; // its whole ready count is assigned to other partitions
+    int limit = SlowConsumers.NO_LIMIT; // caps inFlight of a slow consumer
     int inFlight;
     boolean held; // whether its output buffer is full
 
@@ -80,7 +80,7 @@ final class Dispatcher {
   }
 
   interface Allotment {
-    /** Delivers messages to a consumer, whose counts already include them. */
+    /** Delivers messages to a consumer, whose in-flight count already includes them. */
     void give(ConsumerShare consumer, long firstOffset, int count);
 
     /** Drops a message that no consumer wants. */
@@ -160,7 +160,10 @@ final class Dispatcher {
     return sampling > 0 || isFiltering();
   }
 
-  /** A bit mask of the filters that match a message and whose sampling does not skip it. */
+  /**
+   * A bit mask of the filters that match a message. For a first delivery, it excludes filters whose
+   * consumers all skip the message because of sampling.
+   */
   long wanted(long offset, boolean firstDelivery) {
     long passed = filters.passed(offset);
     if (!isFiltering() || !firstDelivery || sampling == 0 || passed == 0) {
@@ -220,7 +223,7 @@ final class Dispatcher {
     update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.held);
   }
 
-  /** Counts a message that a consumer no longer holds. */
+  /** Decrements a consumer's in-flight count. */
   void released(ConsumerShare consumer) {
     delivered(consumer, -1);
   }
@@ -277,7 +280,7 @@ final class Dispatcher {
       }
     }
     if (best != null) {
-      // An idle consumer that goes first does not cost the others their turn.
+      // If an idle consumer was chosen out of turn, the round-robin position stays where it is.
       if (best.equals(inTurn) || isOrdered || !firstDelivery) {
         best.ring.next = best.slot + 1;
       }
@@ -291,13 +294,14 @@ final class Dispatcher {
     if (!firstDelivery && one.client.failedMillis != earlier.client.failedMillis) {
       return one.client.failedMillis < earlier.client.failedMillis;
     }
-    // A consumer that requeues everything is always idle.
+    // Do not prefer a failing consumer: one that requeues everything always looks idle.
     return load(one) < load(earlier) && !one.client.hasFailed();
   }
 
   /**
-   * Without keys, only idleness counts, because the consumer that holds the most messages may also
-   * have the most free handlers.
+   * Ranks a consumer by load; lower is better. An unordered channel distinguishes only idle from
+   * busy, because the consumer with the most messages in flight may also have the most free
+   * handlers.
    */
   private int load(ConsumerShare consumer) {
     if (!isOrdered) {
@@ -315,7 +319,8 @@ final class Dispatcher {
   }
 
   /**
-   * Whether the first delivery of a message waits for a consumer whose sampling does not skip it.
+   * Whether a message's first delivery must wait, because all consumers with capacity skip it due
+   * to sampling, but a busy consumer would accept it.
    */
   boolean isHeldBySampling(long offset) {
     return sampling > 0

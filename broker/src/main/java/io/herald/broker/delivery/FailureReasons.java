@@ -13,7 +13,7 @@ final class FailureReasons {
   private static final int BYTES_MAX = 20 << 20;
   private static final int ENTRY_BYTES = 140;
 
-  /** This many are retained even if the memory budget for channels is exhausted. */
+  /** This many reasons are retained even if the memory budget for channels is exhausted. */
   private static final int COUNT_MIN = 4;
 
   /**
@@ -35,7 +35,7 @@ final class FailureReasons {
   private Map<Long, Report> byOffset = new HashMap<>();
   private long heapBytes;
 
-  /** Replaces the reason of a message. If there is no room, the message has none. */
+  /** Replaces a message's failure reason. If there is no room, the message is left without one. */
   void put(long offset, Report report, MemoryPressure pressure) {
     remove(offset);
     if (byOffset.size() < COUNT_MIN || (!pressure.isSevere() && heapBytes < BYTES_MAX)) {
@@ -44,7 +44,7 @@ final class FailureReasons {
     }
   }
 
-  /** The reason of a message; null if it has none. */
+  /** A message's failure reason; null if it has none. */
   Report get(long offset) {
     return byOffset.isEmpty() ? null : byOffset.get(offset);
   }
@@ -53,7 +53,7 @@ final class FailureReasons {
     Report removed = byOffset.isEmpty() ? null : byOffset.remove(offset);
     if (removed != null) {
       heapBytes -= heapBytes(removed);
-      byOffset = byOffset.isEmpty() ? new HashMap<>() : byOffset; // its table never shrinks
+      byOffset = byOffset.isEmpty() ? new HashMap<>() : byOffset; // maps never shrink
     }
   }
 

@@ -13,14 +13,14 @@ import java.time.Duration;
 import java.util.function.LongPredicate;
 
 /**
- * The messages that consumers hold, and how many more they may receive now. Messages are removed
- * when they are finished, requeued or timed out, or when their consumer disconnects.
+ * The messages that consumers have in flight, and how many more they may receive now. Messages are
+ * removed when they are finished, requeued or timed out, or when their consumer disconnects.
  *
  * <p>There is no timer or heap for timeouts. The window tracks the earliest possible deadline, and
  * scans the unfinished messages only after it has passed.
  */
 final class InFlightWindow {
-  /** Limits the delay of a failed message that holds a key. */
+  /** Caps the requeue delay of a failed message that blocks later messages with its key. */
   private static final Backoff ORDERED_BACKOFF =
       new Backoff(Duration.ofSeconds(1), Duration.ofDays(12));
 
@@ -83,7 +83,7 @@ final class InFlightWindow {
     allowance -= allowance == Integer.MAX_VALUE ? 0 : deliveries;
   }
 
-  /** Adds new messages for a consumer, whose count already includes them. */
+  /** Adds new messages for a consumer, whose in-flight count already includes them. */
   void addNew(ConsumerShare consumer, int count, long now) {
     long deadline = now + consumer.msgTimeoutMillis;
     long first = messages.end();
@@ -235,7 +235,7 @@ final class InFlightWindow {
     redeliveries.restarted();
   }
 
-  /** Queues every message that has been delivered, in any state, as if it never had been. */
+  /** Requeues every unfinished message that has been delivered, and resets its attempt count. */
   void retryAll() {
     LongPredicate wasDelivered =
         offset -> {
@@ -258,7 +258,7 @@ final class InFlightWindow {
         });
   }
 
-  /** Frees the slots of messages in any state. The caller records why they are gone. */
+  /** Stops tracking the matching messages, in any state. The caller records their outcome. */
   void remove(LongPredicate isRemoved) {
     messages.forEach(
         (offset, slots, i) -> {
@@ -274,7 +274,7 @@ final class InFlightWindow {
     deadLetters.removeIf(isRemoved);
   }
 
-  /** The consumer, if it holds the message; otherwise null. */
+  /** Returns the consumer if it has the message in flight; otherwise null. */
   private ConsumerShare holder(int slot, long consumer) {
     if (messages.state(slot) != IN_FLIGHT) {
       return null;

@@ -4,9 +4,9 @@ import java.util.Arrays;
 import java.util.function.LongPredicate;
 
 /**
- * The messages of one key: the active one, and a first-in, first-out queue of those that wait for
- * it. Each offset is stored as its distance from the previous one, in a zigzag varint of one to
- * three bytes as a rule.
+ * The messages of one ordering key: the active message, and a FIFO queue of the messages that wait
+ * for it. Each offset is stored as its distance from the previous one, in a zigzag varint that
+ * usually takes one to three bytes.
  */
 final class KeyLine {
   private static final byte[] EMPTY = {};
@@ -15,13 +15,13 @@ final class KeyLine {
   final long hash;
   long active;
   boolean isFinished; // the active message is finished, but that is not stored yet
-  boolean isAwaited; // it is finished, and another message waits
+  boolean isAwaited; // the active message is finished, and another message is queued
   private byte[] bytes = EMPTY;
   private int head;
   private int tail;
   private int size;
-  private long removed; // the offset before the first one
-  private long added; // the last offset
+  private long removed; // the last offset removed; the base for decoding the next one
+  private long added; // the last offset added; the base for encoding the next one
 
   KeyLine(long hash, long active) {
     this.hash = hash;

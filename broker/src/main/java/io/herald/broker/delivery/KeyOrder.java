@@ -23,9 +23,9 @@ import java.util.stream.LongStream;
 
 /**
  * Delivers the messages of each key one at a time, in offset order (decision 48). A key has one
- * <em>active</em> message, which the ledger treats like any other. The rest wait in the key's
- * queue, without a slot. When the active message is finished, the next one gets a slot and joins
- * the waiting messages that were never delivered.
+ * <em>active</em> message, which the ledger treats like any other. The rest wait in the key's queue
+ * as bare offsets, without a <em>slot</em> (an entry in {@link UnfinishedMessages}). When the
+ * active message is finished, the next one gets a slot and is queued for its first delivery.
  *
  * <pre>
  *           key is free              finished              stored
@@ -35,29 +35,41 @@ import java.util.stream.LongStream;
  * </pre>
  *
  * <p>The cursor stores no keys. After recovery or a change of the setting, the keys of all
- * unfinished messages are <em>unknown</em>: the channel rereads them in offset order ({@link
- * #unknown}, {@link #learn}), and neither they nor unread messages are delivered before that. Such
- * messages may already have a slot, which they keep while they wait for their key. If one of them
- * is unreadable, it may have any key, so all later messages with a key remain unknown. Earlier
- * messages and those without a key are delivered.
+ * unfinished messages are therefore <em>unknown</em>. The channel rereads these messages in offset
+ * order to <em>learn</em> their keys ({@link #unknown}, {@link #learn}). Until then, it delivers
+ * neither them nor unread messages. A message with an unknown key may already have a slot, which it
+ * keeps while it waits for its key. An unreadable message could have any key, so all later messages
+ * with a key remain unknown. Earlier messages and messages without a key are still delivered.
  */
 public final class KeyOrder {
   /** The hash of a message that has no key and is therefore unordered. */
   public static final long NO_KEY = 0;
 
-  /** This many messages may wait even if other channels have used up the memory for read-ahead. */
+  /**
+   * This many messages may wait for their keys even if other channels have used up the memory for
+   * read-ahead.
+   */
   static final int WAITING_MIN = 4096;
 
-  /** Limits the time to relearn the keys, regardless of the heap size. */
+  /**
+   * The most messages that may wait for their keys, regardless of the heap size. This limits the
+   * time needed to reread the keys after recovery.
+   */
   static final int WAITING_MAX = 16_000_000;
 
-  /** Learning pauses while this many messages are ready, because each of them has a slot. */
+  /**
+   * Rereading unknown keys pauses while this many messages are ready for delivery, because each of
+   * them occupies a slot.
+   */
   private static final int READY_MAX = 32_768;
 
-  /** With this many finished keys, a flush is worthwhile just to release their memory. */
+  /** If more keys than this wait for a flush, it is worth flushing just to free their memory. */
   private static final int UNSTORED_MAX = 4096;
 
-  /** Beyond this many released keys, recovered messages count as never delivered. */
+  /**
+   * The maximum size of {@code passed}. Beyond it, the set is discarded, and the remaining
+   * recovered messages are treated as never delivered.
+   */
   static final int PASSED_MAX = 65_536;
 
   private static final int HASH_BYTES = 64;
@@ -81,11 +93,14 @@ public final class KeyOrder {
   private boolean isOn;
   private LongUnaryOperator hashes = offset -> 1;
   private boolean hasMemory = true;
-  private long stoppedAt = -1; // the unread message that could not wait; -1 = none
-  private long postponedTo; // unknown messages below it are unreadable, or follow one that is
-  private long recoveredTo; // messages at or after it were not read before recovery
+  private long stoppedAt = -1; // the unread offset at which the queues were full; -1 = none
+  private long postponedTo; // unknown messages below this are unreadable, or follow one that is
+  private long recoveredTo; // the read position at recovery
 
-  /** While learning after recovery: the keys that were released meanwhile. Otherwise null. */
+  /**
+   * The hashes of the keys that have been released since recovery. Null unless the keys of
+   * recovered messages are still being read.
+   */
   private Set<Long> passed;
 
   /** Creates an instance. Uses only ledger components that have already been initialized. */
@@ -101,13 +116,16 @@ public final class KeyOrder {
 
   /**
    * Sets the function that returns the hash of a message's key, or {@link #NO_KEY}. It is called
-   * only for a message that is being offered or admitted. By default, all have the same key.
+   * only for a message that is being offered or admitted. By default, all messages have the same
+   * key.
    */
   public void hashes(LongUnaryOperator ofOffset) {
     hashes = ofOffset;
   }
 
-  /** Changes the order. Messages in flight are not recalled, even if they share a key. */
+  /**
+   * Changes the ordering settings. Messages in flight are not recalled, even if they share a key.
+   */
   public void configure(Order next) {
     boolean areKeysChanged = !next.by().equals(rule.by());
     apply(next);
@@ -140,7 +158,7 @@ public final class KeyOrder {
     return isOn && rule.blocksOnFailure();
   }
 
-  /** Sets whether the node has memory for more messages to wait. */
+  /** Sets whether the node has memory for more messages to wait for their keys. */
   public void limitMemory(boolean hasRoom) {
     hasMemory = hasRoom;
   }
@@ -163,7 +181,7 @@ public final class KeyOrder {
     return hash != NO_KEY && (isLearning() || keys.withHash(hash) != null);
   }
 
-  /** Makes the next unread message the active one of a key that is not taken. */
+  /** Makes the next unread message the active message of its key, which must be free. */
   void take(long hash) {
     if (hash != NO_KEY) {
       keys.add(hash, messages.end());
@@ -230,8 +248,9 @@ public final class KeyOrder {
   }
 
   /**
-   * Whether all unread messages must wait: until the keys of earlier ones have been read, or until
-   * a slow or failing store has released the memory of the finished keys.
+   * Whether all unread messages must wait. They wait while the keys of earlier messages are being
+   * reread, and while memory is short because a slow or failing store delays the release of
+   * finished keys.
    */
   boolean holdsUnread() {
     return (isLearning() && unknown.next(postponedTo) != Long.MAX_VALUE)
@@ -248,8 +267,9 @@ public final class KeyOrder {
   }
 
   /**
-   * The capacity that unread messages must leave to older ones. Without it, a channel would read
-   * its whole backlog into the queues while the keys wait for a flush.
+   * The consumer capacity that is reserved for messages already read, and so is unavailable to
+   * unread ones. Without this reserve, a channel would read its whole backlog into the key queues
+   * while the keys wait for a flush.
    */
   int reserved() {
     return isOn ? awaited + redeliveries.untriedQueued() : 0;
@@ -265,7 +285,8 @@ public final class KeyOrder {
     if (!unknown.contains(offset)) {
       KeyLine key = keys.of(offset);
       long hash = key == null ? hash(offset) : NO_KEY;
-      // Only a message that was parked before the setting changed has a key that is not listed.
+      // A message with a key is missing from the table only if it was parked before the
+      // ordering setting changed. Add it now.
       key = hash == NO_KEY ? key : join(hash, offset, true);
       if (key == null || key.active == offset) {
         return true;
@@ -284,12 +305,12 @@ public final class KeyOrder {
     return key;
   }
 
-  /** Whether other messages may have to wait for this one, which has a slot. */
+  /** Whether other messages may have to wait for this message, which must have a slot. */
   boolean isOrdered(long offset) {
     return isOn && (keys.of(offset) != null || unknown.contains(offset));
   }
 
-  /** Whether this message is blocked instead of dead-lettered. */
+  /** Whether this message blocks its key at the attempt limit, instead of being dead-lettered. */
   boolean blocks(long offset) {
     return blocksOnFailure() && isOrdered(offset);
   }
@@ -342,7 +363,7 @@ public final class KeyOrder {
     return false;
   }
 
-  /** Lets messages be delivered that have waited for their keys; the offsets must be ascending. */
+  /** Queues messages for delivery after their keys were released; the offsets must be ascending. */
   private void release(long[] offsets, int attempts) {
     long[] slotless = new long[offsets.length];
     int count = 0;
@@ -372,7 +393,7 @@ public final class KeyOrder {
     return !unstored.isEmpty();
   }
 
-  /** Whether keys wait for the flush that has begun. */
+  /** Whether keys wait for the flush in progress. */
   boolean isStoring() {
     return !storing.isEmpty();
   }
@@ -417,7 +438,7 @@ public final class KeyOrder {
 
   // ---- learning keys
 
-  /** Completes recovery, which has added the messages without a slot to {@link #waiting}. */
+  /** Completes recovery. The messages without a slot must already be in {@link #waiting}. */
   void recovered() {
     markUnknown();
     passed = isLearning() ? new HashSet<>() : null;
@@ -453,7 +474,7 @@ public final class KeyOrder {
     return !unknown.isEmpty();
   }
 
-  /** Up to {@code max} messages whose keys must be learned next, in ascending order. */
+  /** The next messages to reread for their keys: up to {@code max} offsets, in ascending order. */
   public long[] unknown(int max) {
     return isLearning()
             && redeliveries.waiting() < Math.min(READY_MAX, redeliveries.pressure.activeMax)
@@ -503,8 +524,8 @@ public final class KeyOrder {
   }
 
   /**
-   * Leaves a message that {@link #unknown} returned for later, because it cannot be read. All
-   * earlier ones must have been learned or postponed.
+   * Postpones learning the key of a message that {@link #unknown} returned, because it cannot be
+   * read. The keys of all earlier messages must have been learned or postponed.
    */
   public void postpone(long offset) {
     if (unknown.next(postponedTo) == offset) {
@@ -519,9 +540,9 @@ public final class KeyOrder {
   // ---- removing
 
   /**
-   * Up to {@code max} offsets at or after {@code from}, in ascending order, of messages that are
-   * blocked, or wait for their key or for the delay of a REQ. Only {@link #expire} checks their
-   * age.
+   * Up to {@code max} offsets of stalled messages at or after {@code from}, in ascending order. A
+   * message is stalled if it is blocked, waits for its key, or waits for the delay of a REQ. Such
+   * messages expire only through {@link #expire}.
    */
   public long[] stalled(long from, int max) {
     LongStream.Builder slotted = LongStream.builder();
@@ -546,7 +567,7 @@ public final class KeyOrder {
     return state == BLOCKED || state == WAITING_FOR_KEY;
   }
 
-  /** Whether {@link #stalled} has any messages. */
+  /** Whether {@link #stalled} would return any messages. */
   public boolean isAnyStalled() {
     return stalledCount() + redeliveries.requeuedDeferred() > 0;
   }
@@ -566,7 +587,7 @@ public final class KeyOrder {
     }
   }
 
-  /** Whether a message of this age is past the TTL. */
+  /** Whether a message that was published or became due at {@code bornMillis} is past the TTL. */
   public boolean isExpired(long bornMillis, long nowMillis) {
     return ledger.newMessages.isExpired(bornMillis, nowMillis);
   }
@@ -577,7 +598,7 @@ public final class KeyOrder {
         && ledger.drop(offset, Outcome.LOST, 0);
   }
 
-  /** Finishes a message if it waits without a slot. */
+  /** Finishes a message if it waits for its key without a slot; returns whether it did. */
   boolean drop(long offset) {
     if (!waiting.remove(offset)) {
       return false;
@@ -601,7 +622,8 @@ public final class KeyOrder {
 
   /**
    * Finishes the messages at these offsets that have no slot, and returns the others in the order
-   * in which they must be finished. Queued messages go first, or they would become active.
+   * in which the caller must finish them. Queued messages come first, because finishing their key's
+   * active message would activate them.
    */
   long[] remove(OffsetRanges offsets, long[] slotted) {
     for (int range = 0; range < offsets.rangeCount(); range++) {
@@ -632,7 +654,7 @@ public final class KeyOrder {
     passed = isLearning() ? passed : null;
     keys.wentStale((long) before - waiting.size());
     if (isOn) {
-      // Queued messages go first, or they would become active.
+      // Finish queued messages first, because finishing an active message activates the next.
       LongStream.Builder active = LongStream.builder();
       messages.forEach(
           (offset, slots, index) -> {
@@ -648,8 +670,8 @@ public final class KeyOrder {
   }
 
   /**
-   * Removes the messages at or after an offset, which have already lost their slots. The keys of
-   * the others are learned again.
+   * Removes the messages at or after an offset, whose slots must already have been freed. The keys
+   * of the remaining messages become unknown and are reread.
    */
   void removeFrom(long from) {
     waiting.removeFrom(from);
@@ -672,7 +694,7 @@ public final class KeyOrder {
     if (isOn && (hasOneKey() ? blockedCount() + ledger.deferredCount() > 0 : isStopped())) {
       possible = 0;
     } else if (isOn && inFlight == 0) {
-      possible = Math.min(1, unread); // a single consumer is enough to find out their keys
+      possible = Math.min(1, unread); // one consumer is enough to discover the unread keys
     }
     boolean needsReading = isLearning() || redeliveries.unreadable.size() > 0;
     long all = Math.max(known + possible, needsReading ? 1 : 0);
@@ -700,7 +722,7 @@ public final class KeyOrder {
   }
 
   /**
-   * The first offset at or after this one that will be fetched when its key is released;
+   * The first offset at or after {@code from} that will be fetched when its key is released;
    * Long.MAX_VALUE if there is none.
    */
   public long nextWaiting(long from) {

@@ -5,8 +5,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The keys that have unfinished messages. It finds a key by its hash, or by any of its messages
- * that has a slot.
+ * The ordering keys that have unfinished messages. A key can be looked up by its hash, or by the
+ * offset of any of its messages that has a slot in {@link UnfinishedMessages}.
  *
  * <p>A waiting message that expires or is dropped leaves a stale entry in its key's queue, because
  * finding the entry would require a search. Stale entries are skipped, and purged once they
@@ -21,9 +21,9 @@ final class KeyTable {
   private final OffsetSet waiting; // the queued messages that have no slot
   private Map<Long, KeyLine> byHash = new HashMap<>();
   private Map<Long, KeyLine> byOffset = new HashMap<>();
-  private int sizeMax; // since the maps were allocated
+  private int sizeMax; // peak number of keys since the maps were allocated
   private long queueBytes;
-  private long stale; // an upper bound
+  private long stale; // upper bound on the number of stale queue entries
 
   KeyTable(OffsetSet waiting) {
     this.waiting = waiting;
@@ -96,7 +96,7 @@ final class KeyTable {
     return waiting.contains(offset) || byOffset.containsKey(offset);
   }
 
-  /** Records that queued messages were finished. */
+  /** Records that queued messages were finished, which leaves stale entries in their queues. */
   void wentStale(long count) {
     stale += count;
     if (stale > (long) waiting.size() + byHash.size()) {
@@ -116,7 +116,7 @@ final class KeyTable {
     }
   }
 
-  /** Releases the hash tables if they are mostly empty. */
+  /** Shrinks the hash tables if they are mostly empty. */
   void shrink() {
     if (sizeMax > 4096 && byHash.size() < sizeMax / 16) {
       byHash = new HashMap<>(byHash);

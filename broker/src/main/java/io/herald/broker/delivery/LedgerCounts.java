@@ -24,9 +24,9 @@ import java.util.List;
  *
  * @param ackFloor all messages below this offset are finished
  * @param readOffset the next unread offset
- * @param unfinished the unfinished messages between the two, except parked ones
+ * @param unfinished the unfinished messages between these two offsets, except parked ones
  * @param parked deferred messages that wait in the log; {@code deferred} includes them
- * @param inFlight messages that consumers hold
+ * @param inFlight messages that consumers have in flight
  * @param waiting messages waiting for redelivery or for their key, being fetched, or blocked
  * @param deadLettering messages that are being moved to the dead-letter topic
  * @param differences empty if everything is consistent
@@ -93,7 +93,7 @@ public record LedgerCounts(
     private final OffsetRanges.Builder deferred = new OffsetRanges.Builder(16);
     private final OffsetRanges.Builder strays = new OffsetRanges.Builder(0);
     private final List<Difference> differences = new ArrayList<>();
-    private final int[] held; // indexed by consumer slot
+    private final int[] held; // in-flight counts, indexed by consumer slot
     private long fetching;
     private long stalled; // blocked, or waiting for their key
     private long inFlight;

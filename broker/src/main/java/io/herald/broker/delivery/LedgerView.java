@@ -47,7 +47,7 @@ public final class LedgerView {
 
   /**
    * The first offset at or after {@code from} that is unread or unfinished, except parked messages.
-   * The time does not depend on how many offsets it passes.
+   * The cost does not depend on how many offsets are skipped.
    */
   public long nextUnfinished(long from) {
     return from >= messages.end()
@@ -55,7 +55,7 @@ public final class LedgerView {
         : Math.min(messages.next(from), ledger.order.waiting.next(from));
   }
 
-  /** How many more unread messages can be finished while an earlier one stays unread. */
+  /** How many more messages can be cancelled or dropped ahead of the read position. */
   public long roomForCancelled() {
     return ledger.newMessages.roomForCancelled();
   }
@@ -113,9 +113,9 @@ public final class LedgerView {
   }
 
   /**
-   * How many messages consumers could process at the same time, including those in flight. An
-   * ordered channel does not know the keys of unread messages, so they all count while its
-   * consumers are busy.
+   * How many messages consumers could process in parallel, including those in flight. An ordered
+   * channel does not know the keys of unread messages, so while its consumers are busy, it assumes
+   * that all unread messages could be processed in parallel.
    *
    * @param depth the channel's depth, which includes the unread messages
    */
@@ -127,7 +127,8 @@ public final class LedgerView {
 
   /**
    * The part of a channel's depth that more consumers could not reduce; 0 unless a key is blocked.
-   * To take constant time, it includes the queues of busy keys, except for one message each.
+   * This is a constant-time estimate: it also counts the messages queued for keys that are merely
+   * busy, except for one message per key.
    */
   public long blockedDepth(long depth) {
     return ledger.order.blockedDepth(depth);
@@ -205,7 +206,7 @@ public final class LedgerView {
    * The state of a message in a channel.
    *
    * @param attempts number of deliveries, up to 65,535; 0 if no longer known
-   * @param consumer the consumer that holds it; 0 unless it is in flight
+   * @param consumer the consumer that has it in flight; otherwise 0
    * @param sinceMillis when it was delivered, in epoch milliseconds; 0 unless it is in flight
    * @param untilMillis when it times out (in flight) or is due (deferred), in epoch milliseconds;
    *     otherwise 0
@@ -221,7 +222,9 @@ public final class LedgerView {
       WAITING,
       /** Waiting for an earlier message with the same key. */
       WAITING_FOR_KEY,
-      /** Has failed, and holds its key until an operator retries or skips it. */
+      /**
+       * Has failed, and blocks later messages with its key until an operator retries or skips it.
+       */
       BLOCKED,
       /** Being read from the log for delivery. */
       FETCHING,

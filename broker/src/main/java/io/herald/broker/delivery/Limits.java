@@ -12,7 +12,8 @@ public record Limits(
     int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis, Parking parking) {
 
   /**
-   * Limits how many messages published as deferred are held in memory; see {@link ParkedMessages}.
+   * Limits how many messages published as deferred are kept in memory. The rest are parked, which
+   * means that they stay in the log; see {@link ParkedMessages}.
    *
    * @param after once this many are in memory, further messages are parked
    * @param loadedMax parked messages are preloaded until this many are in memory

@@ -1,9 +1,10 @@
 package io.herald.broker.delivery;
 
 /**
- * How full the node's memory budget for channels is for a topic, and how many messages one channel
- * may hold per partition at that level. Deferred messages are limited first, to leave memory for
- * deliveries. Small channels are limited last, so that a large channel cannot starve them.
+ * How full the node's memory budget for channels is, as seen by one topic, and how many messages a
+ * channel may track per partition at that level. Deferred messages are limited first, to leave
+ * memory for deliveries. Small channels are limited last, so that a large channel cannot starve
+ * them.
  */
 public enum MemoryPressure {
   /** Up to half of the budget is in use. */

@@ -33,7 +33,7 @@ final class NewMessages implements Dispatcher.Allotment {
    */
   final TreeSet<Long> cancelled = new TreeSet<>();
 
-  private long ttlMillis; // 0 = never
+  private long ttlMillis; // 0 = messages never expire
   private long now;
   private DeliverySink sink;
   private int given;
@@ -174,7 +174,7 @@ final class NewMessages implements Dispatcher.Allotment {
     long hash = order.hash(offset);
     boolean hasKey = hash != KeyOrder.NO_KEY;
     if (due != storedDue || hasKey) {
-      parked.close(); // based on its stored due time, the message would belong to the open span
+      parked.close(); // otherwise its stored due time would make it a member of the open span
     }
     if (!hasKey && parked.park(offset, due, now)) {
       countIfUnkeyed(hash);
@@ -184,7 +184,7 @@ final class NewMessages implements Dispatcher.Allotment {
     } else if (due <= now) {
       return share(offset, 1) == 1;
     } else if (order.isTaken(hash)) {
-      return order.accept(hash); // it is deferred when its key is released
+      return order.accept(hash); // it will be deferred once its key is released
     } else if (hasKey && !order.accept(hash)) {
       return false;
     }

@@ -28,7 +28,7 @@ final class OffsetSet {
       return base + distances[index];
     }
 
-    /** The index of the first offset at or after this one; {@link #size} if there is none. */
+    /** The index of the first entry at or after {@code offset}; {@link #size} if there is none. */
     int ceiling(long offset) {
       if (offset <= at(0) || offset > at(size - 1)) {
         return offset <= at(0) ? 0 : size;
@@ -37,7 +37,7 @@ final class OffsetSet {
       return found >= 0 ? found : -found - 1;
     }
 
-    /** How many of the two adjacent offsets are present. */
+    /** How many of the entry's two neighbors (offset - 1 and offset + 1) are in this chunk. */
     int neighbors(int index) {
       int before = index > 0 && distances[index - 1] + 1 == distances[index] ? 1 : 0;
       return before + (index + 1 < size && distances[index] + 1 == distances[index + 1] ? 1 : 0);
@@ -135,13 +135,13 @@ final class OffsetSet {
     return size == 0 ? Long.MAX_VALUE : chunks.firstEntry().getValue().at(0);
   }
 
-  /** The smallest offset at or after this one; Long.MAX_VALUE if there is none. */
+  /** The smallest offset at or after {@code from}; Long.MAX_VALUE if there is none. */
   long next(long from) {
     long[] next = from(from, 1);
     return next.length == 0 ? Long.MAX_VALUE : next[0];
   }
 
-  /** Up to {@code max} offsets at or after this one, in ascending order. */
+  /** Up to {@code max} offsets at or after {@code from}, in ascending order. */
   long[] from(long from, int max) {
     long[] found = new long[Math.max(0, Math.min(max, size))];
     int count = 0;

@@ -8,12 +8,13 @@ import io.herald.config.OrderBy;
  * @param by the source of the keys
  * @param waitsForFlush whether a key's next message waits until the previous one is stored as
  *     finished, so that a crash can repeat only the last message of a key
- * @param blocksOnFailure whether a message with a key is blocked instead of dead-lettered
+ * @param blocksOnFailure whether a message that has used up its attempts blocks its key instead of
+ *     being dead-lettered
  */
 public record Order(OrderBy by, boolean waitsForFlush, boolean blocksOnFailure) {
   public static final Order NONE = new Order(OrderBy.NONE, false, false);
 
-  /** The default of an ordered topic's channels. */
+  /** The default for the channels of an ordered topic. */
   public static final Order PARTITION = new Order(OrderBy.PARTITION, false, false);
 
   /** Whether reading past a waiting message can find one with another key. */

@@ -10,9 +10,9 @@ import java.util.Map;
 
 /**
  * Remembers how a channel's messages ended, for tracing. Every outcome except a FIN is recorded, so
- * a message without a record was finished by a consumer, and a FIN costs nothing. That conclusion
- * is drawn only above the offsets whose records are missing, because they are from before the
- * ledger was created or have been evicted. Not stored, and not thread-safe.
+ * a FIN costs nothing, and a message without a record must have been finished by a consumer. The
+ * exception is old messages, which ended before the ledger was created or whose records may have
+ * been evicted: their outcome is unknown. Not persisted, and not thread-safe.
  */
 public final class Outcomes {
   /** The number of runs of consecutive messages that are retained for each outcome. */
@@ -20,9 +20,9 @@ public final class Outcomes {
 
   private static final int RUN_BYTES = 48;
 
-  /** How a message ended. If a message has several records, the first constant applies. */
+  /** How a message ended. If several outcomes are recorded for it, the one declared first wins. */
   public enum Outcome {
-    /** A client finished it at the attempt at which it discards messages by default. */
+    /** Finished at the attempt count at which the client's library discards messages by default. */
     GAVE_UP,
     CANCELED,
     /** A dead letter that was sent back to its channel. */
@@ -41,7 +41,7 @@ public final class Outcomes {
     /** A consumer finished it. */
     FINISHED;
 
-    /** The name in responses. */
+    /** The name used in API responses. */
     public String word() {
       return name().toLowerCase(Locale.ROOT);
     }

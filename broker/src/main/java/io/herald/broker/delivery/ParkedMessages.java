@@ -17,9 +17,10 @@ import java.util.stream.IntStream;
 
 /**
  * Messages that were published as deferred and wait in the log instead of in memory (decision 41).
- * One {@link DeferredSpan} represents thousands of them. Shortly before a span's first message is
- * due, the channel rereads the span's offsets ({@link Scan}); the earliest messages are loaded into
- * the ledger as ordinary deferred messages, and the span then starts at the next due time.
+ * One {@link DeferredSpan} represents thousands of them, as a range of offsets and the earliest due
+ * time, called the span's <em>line</em>. Shortly before a span's first message is due, the channel
+ * rereads the span's offsets ({@link Scan}). The earliest messages are loaded into the ledger as
+ * ordinary deferred messages, and the line moves up to the next due time.
  *
  * <pre>
  *   due ^    p      p  |  p     p |       p = parked
@@ -29,9 +30,9 @@ import java.util.stream.IntStream;
  *       +--- span -----+-- span --+--> offset
  * </pre>
  *
- * <p>Membership is determined by the due time alone. While the newest span is open, it must
- * therefore include every message above its line, and its line must stay above every message that
- * it does not include.
+ * <p>Within a span's offsets, only the due time determines whether a message is parked. While the
+ * newest span is open (still growing), it must therefore include every message above its line, and
+ * its line must stay above every message that it does not include.
  */
 public final class ParkedMessages {
   /** A span is read this long before its first message is due. */
@@ -63,16 +64,16 @@ public final class ParkedMessages {
   private final TreeSet<DeferredSpan> byDue = // excludes unreadable spans
       new TreeSet<>(
           Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from));
-  private final TreeSet<DeferredSpan> byLastDue = // excludes fully due spans
+  private final TreeSet<DeferredSpan> byLastDue = // excludes spans whose messages are all due
       new TreeSet<>(
           Comparator.comparingLong(DeferredSpan::lastDueMillis)
               .thenComparingLong(DeferredSpan::from));
   private long count;
-  private long dueCount; // messages in fully due spans
+  private long dueCount; // messages in the spans whose messages are all due
   private long cancelledRanges;
   private DeferredSpan open; // the last span, while it may grow; otherwise null
   private DeferredSpan added; // added to the open span in the current offer; null = nothing
-  private long outsideDueMillis; // latest due time left out since the open span started
+  private long outsideDueMillis; // latest due time of any message not parked in the open span
   private long checkedMillis; // when scans were last considered
   private Scan scan; // null = no scan in progress, or its result is invalid
   private OffsetRanges unstored = OffsetRanges.EMPTY;
@@ -135,8 +136,8 @@ public final class ParkedMessages {
   // ---- parking
 
   /**
-   * Starts an offer. Messages due no later than the returned time may be read without calling
-   * {@link #park}.
+   * Called at the start of {@link ChannelLedger#offer}. Messages due no later than the returned
+   * time may be read without calling {@link #park}.
    */
   long passUpTo(long dueMillis) {
     if (open == null) {
@@ -174,12 +175,15 @@ public final class ParkedMessages {
     return added == null ? open.dueMillis() : Math.min(open.dueMillis(), added.dueMillis());
   }
 
-  /** Deferred publishes can always wait in the log, so they leave half of the budget to others. */
+  /**
+   * Whether a deferred publish may stay in memory. Such messages can always wait in the log
+   * instead, so they are parked as soon as half of the memory budget is in use.
+   */
   private boolean hasRoomForNew(MemoryPressure pressure) {
     return pressure == MemoryPressure.NONE && redeliveries.untriedCount() < limits.after();
   }
 
-  /** Completes an offer and updates the indexes once for the whole batch. */
+  /** Called after a batch has been offered; updates the indexes once for the whole batch. */
   void offered() {
     if (added == null) {
       return;
@@ -200,7 +204,7 @@ public final class ParkedMessages {
 
   // ---- loading
 
-  /** How many more messages may be loaded before a consumer needs them. */
+  /** How many more parked messages may be preloaded into memory. */
   private int room() {
     MemoryPressure pressure = redeliveries.pressure;
     int wanted = dispatcher.consumerCount() == 0 ? 2 * limits.after() : limits.loadedMax();
@@ -279,7 +283,8 @@ public final class ParkedMessages {
 
   /**
    * Abandons a scan that cannot read the offsets from its position up to {@code to}. That part of
-   * its span waits for {@link ChannelLedger#readable}, and the rest is loaded as usual.
+   * the span is not scanned again until {@link ChannelLedger#readable} is called. The rest is
+   * loaded as usual.
    */
   public void unreadable(Scan failed, long to) {
     if (!failed.equals(scan)) {
@@ -356,7 +361,6 @@ public final class ParkedMessages {
     return cancelledRanges < redeliveries.pressure.deferredMax;
   }
 
-  /** Cancels a parked message. */
   void cancel(long offset) {
     DeferredSpan span = spans.floorEntry(offset).getValue();
     voidScanOf(span);
@@ -368,7 +372,9 @@ public final class ParkedMessages {
     return count - DeferredSpan.count(DeferredSpan.within(spans(), offset, Long.MAX_VALUE));
   }
 
-  /** The number of messages at these offsets; an estimate for a span that has others too. */
+  /**
+   * The number of parked messages at these offsets; an estimate if they cover only part of a span.
+   */
   long countWithin(OffsetRanges offsets) {
     List<DeferredSpan> all = spans();
     return IntStream.range(0, offsets.rangeCount())
@@ -491,7 +497,7 @@ public final class ParkedMessages {
     return new DeferredSpan.Changes(covered, List.copyOf(changed), all);
   }
 
-  /** Finds the earliest messages of one span, and holds only those in memory. */
+  /** Finds the messages in one span that are due first, and keeps only those in memory. */
   public static final class Scan {
     private static final Comparator<DeferredSpan> BY_DUE =
         Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from);
@@ -502,7 +508,7 @@ public final class ParkedMessages {
     private final long horizonMillis;
     private final int aheadMax;
     private final PriorityQueue<DeferredSpan> earliest = new PriorityQueue<>(BY_DUE.reversed());
-    private DeferredSpan rest; // the other messages; null = none
+    private DeferredSpan rest; // the messages that stay parked; null = none
     private DeferredSpan added; // parked in the span during the scan; null = none
     private long position;
     private long foundCount;

@@ -18,14 +18,14 @@ import java.util.function.LongPredicate;
  * has stored them, and are then finished. They are redelivered only if that topic keeps rejecting
  * them; see {@link ChannelLedger#returnDeadLetters}.
  *
- * <p>Until then they are unfinished, so they hold back the ack floor and, in an ordered channel,
- * their keys. The queue does not survive a crash, but the failure counts do, so the messages are
- * queued again.
+ * <p>Until then they are unfinished, so the ack floor cannot pass them, and in an ordered channel
+ * their keys are not released. The queue does not survive a crash, but the failure counts do, so
+ * the messages are queued again.
  *
  * <p>With {@link Order#blocksOnFailure}, a message with a key is <em>blocked</em> instead. It stays
  * outside the queue until an operator retries or skips it.
  */
-@SuppressWarnings("EnumOrdinal") // reasons are only in memory
+@SuppressWarnings("EnumOrdinal") // the ordinals of DeadLetterReason are never persisted
 public final class PendingDeadLetters {
   /** The due time that marks a message as blocked in the stored cursor. */
   static final long BLOCKED_DUE_MILLIS = 1;
@@ -39,9 +39,9 @@ public final class PendingDeadLetters {
   private final LongPredicate blocks;
   private final RequeuedQueue queue = new RequeuedQueue();
   private final RequeuedQueue unreadable = new RequeuedQueue(); // taken, and not put back yet
-  private final FailureReasons reasons = new FailureReasons(); // of the messages in the queue
+  private final FailureReasons reasons = new FailureReasons(); // for queued or blocked messages
   private final FailureReasons reports = new FailureReasons(); // of in-flight messages
-  private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // consumers, by offset
+  private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // offset -> consumer ID
   private boolean isFailing;
   private int attemptsMax; // 0 = no limit
 
@@ -64,12 +64,14 @@ public final class PendingDeadLetters {
     return attemptsMax > 0 && failures >= attemptsMax;
   }
 
-  /** The failure count without the last failure, which leaves at least one attempt. */
+  /**
+   * Reduces a failure count so that the message has one more attempt before it is dead-lettered.
+   */
   int beforeLastAttempt(int failures) {
     return Math.max(0, (isExhausted(failures) ? attemptsMax : failures) - 1);
   }
 
-  /** Adds a message that was not delivered successfully. */
+  /** Queues a message for dead-lettering or, if the channel blocks on failure, blocks its key. */
   void add(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
     slots.consumer[index] = reason.ordinal();
     reasons.remove(offset);
@@ -90,18 +92,24 @@ public final class PendingDeadLetters {
         DeadLetterReason.NOT_FINISHED.ordinal();
   }
 
-  /** Whether a message has failed and holds its key. */
+  /** Whether a message has failed and blocks later messages with its key. */
   public boolean isBlocked(long offset) {
     return messages.state(messages.find(offset)) == BLOCKED;
   }
 
-  /** Queues a blocked message. It is stored as blocked until it is finished. */
+  /**
+   * Queues a blocked message for dead-lettering. The stored cursor lists it as blocked until it is
+   * finished.
+   */
   void unblock(long offset) {
     messages.state(messages.find(offset), SPENT);
     queue.addLast(offset);
   }
 
-  /** Undoes {@link #unblock} for a taken message, if the channel still blocks on failure. */
+  /**
+   * Undoes {@link #unblock} for a message returned by {@link #take}, if the channel still blocks on
+   * failure.
+   */
   boolean blockAgain(long offset) {
     int slot = messages.find(offset);
     boolean isBlocked = wasBlocked(slot) && blocks.test(offset);
@@ -117,10 +125,10 @@ public final class PendingDeadLetters {
 
   void forgetReason(long offset) {
     reasons.remove(offset);
-    reports.remove(offset); // its attempt number may be used again
+    reports.remove(offset); // otherwise it could match a later delivery with the same count
   }
 
-  /** Whether any message has a failure reason, which is held only in memory. */
+  /** Whether any message has a failure reason. Reasons are kept only in memory. */
   public boolean hasReasons() {
     return !reasons.isEmpty();
   }
@@ -166,7 +174,8 @@ public final class PendingDeadLetters {
   }
 
   /**
-   * Expects an answer from any consumer, because a failover or timeout may have left it unknown.
+   * Records that a FIN or REQ for a dead-lettered message may still arrive from any consumer. After
+   * a failover or timeout, the channel may not know which consumer has the message.
    */
   public void expectAnswer(long offset) {
     expectAnswer(unanswered.getOrDefault(offset, ANY_CONSUMER), offset);
@@ -195,7 +204,7 @@ public final class PendingDeadLetters {
     return messages.state(messages.find(offset)) == SPENT || isInProgress(offset);
   }
 
-  /** Whether the dead-letter topic has recently stored this message, or it is blocked instead. */
+  /** Whether this message was recently stored in the dead-letter topic, or is blocked instead. */
   public boolean isSettled(long offset) {
     return changes.dead.contains(offset) || isBlocked(offset);
   }
@@ -205,7 +214,7 @@ public final class PendingDeadLetters {
     return messages.count(DEAD_LETTERING);
   }
 
-  /** Records whether the latest attempt to publish has failed. */
+  /** Records whether the latest publish to the dead-letter topic has failed. */
   public void attempted(boolean hasFailed) {
     isFailing = hasFailed;
   }
@@ -286,7 +295,10 @@ public final class PendingDeadLetters {
     }
   }
 
-  /** Sets a taken message aside until {@link ChannelLedger#readable}, so that others can pass. */
+  /**
+   * Sets aside a taken message that cannot be read, so that it does not block the queue. {@link
+   * ChannelLedger#readable} puts it back.
+   */
   public void unreadable(long offset) {
     if (isInProgress(offset)) {
       unreadable.addLast(offset);
@@ -302,7 +314,9 @@ public final class PendingDeadLetters {
     return queue.first(max);
   }
 
-  /** Removes the messages that may be delivered again, because the limit was raised. */
+  /**
+   * Removes and returns the messages that may be redelivered because the attempt limit was raised.
+   */
   long[] takeUnspent() {
     long[] unspent = new long[queue.size()];
     int count = 0;

@@ -50,7 +50,10 @@ public final class RateLimit {
     left = Math.min(saved(), left + passed * (perSecond / MILLIS_PER_SECOND));
   }
 
-  /** The time until the bucket is filled to this level (0 to 1) and allows something; 0 = now. */
+  /**
+   * The time until the bucket is filled to this level (0 to 1) and contains at least one token; 0 =
+   * now.
+   */
   public long millisUntil(double level, long nowMillis) {
     if (perSecond == 0) {
       return 0;

@@ -40,8 +40,8 @@ import java.util.stream.Stream;
  * <p>A message's wait is therefore bounded by what was ahead of it: at most the backlog, plus
  * {@value #OTHERS_PER_FAILURE} deliveries for each message that fails before it.
  *
- * <p>In an ordered channel, messages do not wait behind the backlog, because the rest of their key
- * would wait with them.
+ * <p>In an ordered channel, messages do not wait behind the backlog, because that would also delay
+ * all later messages with the same key.
  */
 final class Redeliveries {
   static final int OTHERS_PER_FAILURE = 99;
@@ -51,10 +51,15 @@ final class Redeliveries {
   /** With this many waiting messages and dead letters, no new messages are delivered. */
   static final int WAITING_MAX = 1_000_000;
 
-  /** Recovery creates at most this many slots for messages that the cursor does not list. */
+  /**
+   * Recovery creates at most this many slots for unfinished messages that have no entry in the
+   * cursor's pending list.
+   */
   private static final int RECOVERED_MAX = UnfinishedMessages.RING_MAX;
 
-  /** Waiting messages in order, and separately those that consumers' filters exclude. */
+  /**
+   * A queue of waiting messages, plus those set aside because no ready consumer's filter matches.
+   */
   private static final class Line {
     final RequeuedQueue queue = new RequeuedQueue();
     final SetAside aside = new SetAside();
@@ -67,7 +72,7 @@ final class Redeliveries {
   private final UnfinishedMessages messages;
   private final PendingDeadLetters deadLetters;
   private final Dispatcher dispatcher;
-  private final Line untried = new Line(); // never delivered: deferred, set aside or ordered
+  private final Line untried = new Line(); // waiting messages that were never delivered
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
 
@@ -78,9 +83,9 @@ final class Redeliveries {
   private long nowMillis; // the latest known time
   private int untriedDeferred; // deferred messages that were never delivered
   private long delayMaxMillis = Long.MAX_VALUE;
-  private long owed; // deliveries owed to other messages before the next failed one
+  private long owed; // how many other messages must be delivered before the next failed one
   private long readMillis; // publish time of the newest offered message
-  private boolean isTurnOfNew; // used while consumers filter
+  private boolean isTurnOfNew; // with filters, new messages and redeliveries alternate
   private boolean newStuck; // new messages could not use the capacity at the last offer
 
   Redeliveries(UnfinishedMessages messages, PendingDeadLetters deadLetters, Dispatcher dispatcher) {
@@ -89,7 +94,10 @@ final class Redeliveries {
     this.dispatcher = dispatcher;
   }
 
-  /** Restores the unfinished messages. Most of an ordered channel's wait without a slot. */
+  /**
+   * Restores the unfinished messages from the stored cursor. In an ordered channel, most of them
+   * get no slot and wait in {@link KeyOrder}.
+   */
   void recover(CursorState cursor, KeyOrder order) {
     int slotsLeft = dispatcher.isOrdered ? 0 : RECOVERED_MAX;
     OffsetRanges unfinished = cursor.unfinished();
@@ -148,7 +156,7 @@ final class Redeliveries {
     return deferred.size() - untriedDeferred;
   }
 
-  /** Expires those of these messages that still wait for the delay of a REQ. */
+  /** Expires the given messages if they are still waiting for the delay of a REQ. */
   void expireRequeued(long[] offsets, CursorChanges changes) {
     for (long offset : offsets) {
       int slot = messages.find(offset);
@@ -176,8 +184,8 @@ final class Redeliveries {
   }
 
   /**
-   * Whether the queue holds fewer than {@code count / 2} never-delivered messages and the channel
-   * has capacity for more.
+   * Whether fewer than {@code count / 2} never-delivered messages are queued, and there is room to
+   * set more aside.
    */
   boolean needsUntried(int count) {
     return 2 * untried.queue.size() < count
@@ -293,7 +301,7 @@ final class Redeliveries {
         }
       }
       case BLOCKED -> deadLetters.forgetReason(offset);
-      case WAITING_FOR_KEY -> {} // its key's queue skips it
+      case WAITING_FOR_KEY -> {} // the key's queue will skip the stale entry
       default -> {
         return false;
       }
@@ -512,7 +520,7 @@ final class Redeliveries {
     line(offset).aside.add(offset, passed);
   }
 
-  /** Resets the fair share, because the channel reads from another offset. */
+  /** Resets the balance between new and failed messages, because a seek has moved the channel. */
   void restarted() {
     owed = 0;
     readMillis = 0;
@@ -536,7 +544,8 @@ final class Redeliveries {
    */
   private static final class SetAside {
     /**
-     * Maximum number of messages, and thus how far a channel reads ahead for its idle consumers.
+     * Maximum number of messages set aside. This limits how far a channel reads ahead to find
+     * matches for its idle consumers.
      */
     static final int MAX = 20_000;
 

@@ -56,7 +56,7 @@ final class RequeuedQueue {
     return copy;
   }
 
-  /** Removes the offsets in {@code [from, to)} and visits them, the last one first. */
+  /** Removes the offsets in {@code [from, to)} and visits them in reverse queue order. */
   void drain(long from, long to, LongConsumer visitor) {
     long[] all = first(size);
     removeIf(offset -> offset >= from && offset < to);
@@ -82,7 +82,7 @@ final class RequeuedQueue {
     return (long) Long.BYTES * ring.length;
   }
 
-  /** Releases the buffer if it is mostly empty. */
+  /** Shrinks the buffer if it is mostly empty. */
   void shrink() {
     if (UnfinishedMessages.isSparse(size, ring.length)) {
       ring = copy(size, Integer.highestOneBit(size + 1) * 2);

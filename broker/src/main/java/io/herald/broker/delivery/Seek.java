@@ -1,9 +1,9 @@
 package io.herald.broker.delivery;
 
 /**
- * A move of a channel in one partition. All messages from the offset on become unread.
+ * A change of a channel's position in one partition. All messages from the offset on become unread.
  *
- * @param offset must not exceed the read position, unless earlier messages are finished
+ * @param offset must not exceed the read position, unless the seek finishes the earlier messages
  */
 public record Seek(long offset, Earlier earlier) {
   /** What happens to the unfinished messages below the offset. */
@@ -18,12 +18,14 @@ public record Seek(long offset, Earlier earlier) {
     return new Seek(offset, Earlier.FINISHED);
   }
 
-  /** Whether the seek finishes no message. */
+  /** Whether the unfinished messages below the offset stay unfinished. */
   public boolean isRewind() {
     return earlier != Earlier.FINISHED;
   }
 
-  /** The unfinished messages below this offset remain so. */
+  /**
+   * The offset below which unfinished messages stay unfinished; 0 if the seek finishes them all.
+   */
   public long keptTo() {
     return isRewind() ? offset : 0;
   }

@@ -6,13 +6,14 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Finds the slow consumers of a channel, and keeps the keys of an ordered channel from them while a
- * faster consumer has room (decision 56). It never limits the consumers of an unordered channel.
+ * Detects the slow consumers of a channel. In an ordered channel, it withholds messages from them
+ * while a faster consumer has capacity (decision 56). It never limits the consumers of an unordered
+ * channel.
  *
  * <p>A consumer is <em>slow</em> if each of its last {@value #SAMPLES} messages took {@value
- * #SLOW_FACTOR} times as long as any of the last {@value #SAMPLES} of another ready consumer with
- * the same filter. One long job therefore proves nothing, unless it has timed out and the consumer
- * has shown no sign of life since.
+ * #SLOW_FACTOR} times as long as any of the last {@value #SAMPLES} messages of another ready
+ * consumer with the same filter. A single long job therefore does not make a consumer slow, unless
+ * the job has timed out and the consumer has not responded since.
  *
  * <p>Times are in milliseconds. Not thread-safe.
  */
@@ -22,16 +23,20 @@ final class SlowConsumers {
   private static final int SAMPLES = 4;
   private static final int SLOW_FACTOR = 4;
 
-  /** Shorter latencies are scheduling noise. Also the interval between revisions. */
+  /** Shorter latencies are scheduling noise. This is also how often the limits are recalculated. */
   private static final long RESOLUTION_MILLIS = 20;
 
   /**
-   * The time for a faster consumer to make room: by a FIN, by its next HTTP request, or by moving
-   * its ready count from another partition.
+   * How long messages wait for a faster consumer before a slow one gets them. The faster consumer
+   * can gain capacity through a FIN, its next HTTP request, or by moving its ready count from
+   * another partition.
    */
   private static final long ROOM_MILLIS = 250;
 
-  /** On average, probes of a slow consumer hold up one in this many of the keys in flight. */
+  /**
+   * Spaces out the probe messages sent to a slow consumer, so that on average they delay only one
+   * in this many of the keys in flight.
+   */
   private static final int PROBE_FACTOR = 16;
 
   /** The recent responses of a connection, or of all requests of one polling client. */
@@ -41,15 +46,15 @@ final class SlowConsumers {
     private long samples;
     private int consumers;
     private int held;
-    private int requeues; // since its last FIN, up to SAMPLES
-    private long changedMillis; // when a delivery last ended, or it stopped being idle
-    private boolean hasTimedOut; // and has shown no sign of life since
+    private int requeues; // REQs since the last FIN, up to SAMPLES
+    private long changedMillis; // when a delivery last ended, or the client became busy
+    private boolean hasTimedOut; // a message timed out, and there was no response since
     private boolean isSlow;
-    private boolean wasLate; // with its last message, and no probe is due
+    private boolean wasLate; // the last message was slow, and no probe is due
 
     /**
-     * When a message last timed out here, or was the last of {@value #SAMPLES} REQs in a row; 0
-     * after a FIN, and 1 for a new client. Redeliveries prefer the lowest value.
+     * When this client last had a timeout, or last sent {@value #SAMPLES} REQs in a row; 0 after a
+     * FIN, and 1 for a new client. Redeliveries prefer the client with the lowest value.
      */
     long failedMillis = 1;
 
@@ -62,8 +67,8 @@ final class SlowConsumers {
     }
 
     /**
-     * Decides between consumers that hold equally many keys; 0 to 2, the lowest wins. A new client
-     * wins, or one in another zone would never be measured.
+     * Breaks a tie between consumers with equally many keys in flight; 0 to 2, and the lowest wins.
+     * A new client wins, because otherwise a client in another zone would never be measured.
      */
     int tieBreak() {
       return samples == 0 ? 0 : wasLate ? 2 : 1;
@@ -86,7 +91,10 @@ final class SlowConsumers {
       return hasTimedOut ? SLOW_FACTOR * latest() : shortest;
     }
 
-    /** Includes the time for which it has not responded, or has let messages wait. */
+    /**
+     * The longest recent latency. The current period without a response also counts, as long as the
+     * client has messages in flight or messages are waiting.
+     */
     private long longest(long now, long waitingSinceMillis) {
       long longest = now - (held > 0 ? changedMillis : Math.max(changedMillis, waitingSinceMillis));
       for (long latency : latencies) {
@@ -101,7 +109,7 @@ final class SlowConsumers {
   private long revisedMillis;
   private boolean isStale;
   private boolean isAnyLimited;
-  private long waitingSinceMillis = Long.MAX_VALUE; // every round since has left messages waiting
+  private long waitingSinceMillis = Long.MAX_VALUE; // start of the current backlog, if any
 
   /** Sets the wall-clock time of the calls that follow. */
   void timeIs(long millis) {
@@ -124,7 +132,7 @@ final class SlowConsumers {
     isStale = true;
   }
 
-  /** Counts messages that a client has received (positive) or no longer holds (negative). */
+  /** Adjusts a client's in-flight count: positive for deliveries, negative when they end. */
   void held(Client client, int change) {
     if (change < 0 || client.held == 0) {
       client.changedMillis = now;
@@ -139,7 +147,10 @@ final class SlowConsumers {
     alive(client);
   }
 
-  /** Records a REQ. It is not measured, because failing fast must not attract messages. */
+  /**
+   * Records a REQ. Its latency is not measured, because a consumer that fails quickly must not
+   * attract more messages.
+   */
   void requeued(Client client) {
     client.requeues = Math.min(SAMPLES, client.requeues + 1);
     client.failedMillis = client.requeues == SAMPLES ? now : client.failedMillis;
@@ -200,7 +211,7 @@ final class SlowConsumers {
       client.wasLate = client.latest() > usualMax && !isProbeDue;
       hasChanged |= isSlow != client.isSlow;
       client.isSlow = isSlow;
-      // It may be another connection of the process in which a message has just timed out.
+      // An unmeasured consumer may belong to the same process in which a message just timed out.
       boolean isUnproven = client.samples == 0 && other != null && isAnyFailedWaiting;
       int limit =
           (isSlow || isUnproven) && dispatcher.isOrdered
@@ -212,7 +223,10 @@ final class SlowConsumers {
     return hasChanged;
   }
 
-  /** The lowest {@link Client#longest} latency among the consumers that can take over a key. */
+  /**
+   * For each filter, the lowest {@link Client#longest} latency among the consumers that could take
+   * over a key.
+   */
   private Map<Integer, Long> fastestByFilter(Collection<ConsumerShare> consumers, boolean orNew) {
     Map<Integer, Long> fastest = new HashMap<>();
     for (ConsumerShare consumer : consumers) {
@@ -230,9 +244,11 @@ final class SlowConsumers {
   }
 
   /**
-   * A slow consumer gets its ready count if the others have not made room in time. Otherwise, it
-   * gets only an occasional probe, which shows whether it has recovered. The others have more time
-   * for messages that have failed, so that it does not use up their attempts.
+   * The in-flight limit for a slow consumer. The limit is lifted if faster consumers have not taken
+   * the waiting messages in time. Otherwise, the consumer gets only an occasional probe message,
+   * which shows whether it has recovered. If both the consumer and some waiting messages have
+   * failed before, the limit lasts longer, so that the consumer does not use up those messages'
+   * attempts.
    */
   private int limit(ConsumerShare consumer, boolean isProbeDue, boolean isAnyFailedWaiting) {
     Client client = consumer.client;

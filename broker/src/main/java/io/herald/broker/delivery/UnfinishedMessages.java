@@ -80,7 +80,7 @@ final class UnfinishedMessages {
     return ringBase;
   }
 
-  /** The slot of a message, or NONE; a ring slot may hold a finished message. */
+  /** The slot of a message, or NONE. A finished message may still have a slot in the ring. */
   int find(long offset) {
     if (offset >= ringBase) {
       return offset < end ? (int) offset & mask : NONE;
@@ -167,8 +167,8 @@ final class UnfinishedMessages {
 
   /**
    * Inserts the first {@code count} of these messages as deferred; the caller fills in their slots.
-   * They were parked or waited for their key, and until now counted as finished here. The offsets
-   * must be ascending. Invalidates slot numbers.
+   * These messages were parked or waiting for their key, so this class has treated them as finished
+   * until now. The offsets must be ascending. Invalidates slot numbers.
    */
   void insert(long[] offsets, int count) {
     int old = 0;
@@ -190,7 +190,7 @@ final class UnfinishedMessages {
         + (long) (MessageSlots.BYTES + Long.BYTES) * stragglers.slots().capacity();
   }
 
-  /** Releases arrays that are mostly empty. Invalidates slot numbers. */
+  /** Shrinks arrays that are mostly empty. Invalidates slot numbers. */
   void shrink() {
     if (isSparse(unfinishedInRing, ring.capacity())) {
       trimRing();
@@ -320,7 +320,7 @@ final class UnfinishedMessages {
     static final byte DEFERRED = 4;
     static final byte SPENT = 5; // has reached the attempt limit
     static final byte DEAD_LETTERING = 6; // is being published to the dead-letter topic
-    static final byte BLOCKED = 7; // would be dead-lettered, but holds its key instead
+    static final byte BLOCKED = 7; // would be dead-lettered, but blocks its key instead
     static final byte WAITING_FOR_KEY = 8; // rare: most such messages have no slot
 
     private static final int STATES = 9;
@@ -331,10 +331,7 @@ final class UnfinishedMessages {
     final char[] failures; // deliveries that were requeued, timed out or abandoned
     final int[] consumer; // in flight: the consumer's slot; spent or blocked: the reason code
     final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0
-    final long[]
-        delivered; // in flight: delivery time, which limits TOUCH; afterwards: when the delivery
-
-    // ended
+    final long[] delivered; // in flight: delivery time, which limits TOUCH; later: when it ended
 
     MessageSlots(int capacity) {
       state = new byte[capacity];
@@ -397,7 +394,7 @@ final class UnfinishedMessages {
       return offsets[head];
     }
 
-    /** The smallest unfinished offset at or after this one; Long.MAX_VALUE if there is none. */
+    /** The smallest unfinished offset at or after {@code from}; Long.MAX_VALUE if there is none. */
     long next(long from) {
       int found = Arrays.binarySearch(offsets, head, tail, from);
       for (int n = found < 0 ? ~found : found; n < tail; n++) {
@@ -418,7 +415,7 @@ final class UnfinishedMessages {
       from.copyTo(slots, index, to);
     }
 
-    /** Adds the highest offset; the caller fills in its slot. */
+    /** Appends an offset that is higher than all others; the caller fills in its slot. */
     int appendEmpty(long offset) {
       if (tail == offsets.length) {
         compact(1);
@@ -451,7 +448,10 @@ final class UnfinishedMessages {
       unfinished += count;
     }
 
-    /** Reuses the preceding slot if it is free, as it is when one key is drained. */
+    /**
+     * Inserts an offset without shifting the array, if the slot before its position is free. That
+     * is the usual case when the messages of a single key are delivered one after another.
+     */
     private boolean fillGap(long offset) {
       int before = -Arrays.binarySearch(offsets, head, tail, offset) - 2;
       if (before < 0 || (before >= head && slots.state[before] != MessageSlots.FINISHED)) {
@@ -484,7 +484,7 @@ final class UnfinishedMessages {
     }
 
     void forEach(SlotVisitor visitor) {
-      long[] visitedOffsets = offsets; // finishing the last one clears the fields
+      long[] visitedOffsets = offsets; // the visitor may replace the fields through clear()
       MessageSlots visited = slots;
       int end = tail;
       for (int i = head; i < end; i++) {

@@ -43,10 +43,10 @@ public final class HistoryReader {
   private static final String SCAN_DISPATCHER = "herald.scan-dispatcher";
 
   /**
-   * Akka 2.8 passes an element straight through several stages, and then misses a stage that
-   * completes right after another. The stream's actor would leak, along with its last batch.
-   * Fuzzing mode is the only public switch that disables this shortcut; any order of events is
-   * valid for a stream.
+   * Works around a bug in Akka 2.8. As a shortcut, it passes an element straight through several
+   * stages, and then fails to notice a stage that completes right after another. The stream's actor
+   * would leak, along with its last batch. Fuzzing mode is the only public switch that disables the
+   * shortcut. It also randomizes the order of events, but any order is valid for a stream.
    */
   private static final Attributes ENDS_RELIABLY = ActorAttributes.fuzzingMode(true);
 
@@ -109,7 +109,8 @@ public final class HistoryReader {
           open == null
               ? unlessRefused(location, () -> memory.reserve(location)).thenCompose(this::open)
               : open.pull();
-      // The stream keeps its memory until the topic's turn, or results would pile up in mailboxes.
+      // Keep the stream's memory reserved until the scheduler runs this topic. Otherwise,
+      // results would pile up in mailboxes.
       return pulled
           .whenCompleteAsync(
               (group, failure) -> pulled(failure == null ? group : Optional.empty()),
@@ -317,7 +318,7 @@ public final class HistoryReader {
   }
 
   /**
-   * Streams the events up to the end of the segment as recorded by the partition. A former owner
+   * Streams the events up to the end of the segment as recorded by the partition. A former leader
    * may have written further messages, which were never acknowledged.
    */
   private Source<EventEnvelope, akka.NotUsed> events(ReadReply.Stored stored) {

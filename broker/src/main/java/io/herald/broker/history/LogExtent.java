@@ -32,7 +32,8 @@ public record LogExtent(List<Segment> segments) {
   }
 
   /**
-   * The number of messages at or after {@code offset}; at most that, inside a compacted segment.
+   * The number of messages at or after {@code offset}; an upper bound if the offset is inside a
+   * compacted segment.
    */
   public long messagesFrom(long offset) {
     return segments.stream()
@@ -40,7 +41,10 @@ public record LogExtent(List<Segment> segments) {
         .sum();
   }
 
-  /** The offset of the last {@code count} messages; fewer may follow it in a compacted segment. */
+  /**
+   * The offset at which the last {@code count} messages start. If it is inside a compacted segment,
+   * fewer messages may follow it.
+   */
   public long offsetOfLast(long count) {
     long left = count;
     for (int n = segments.size() - 1; n >= 0; n--) {

@@ -51,7 +51,7 @@ public final class PartitionHistory {
             .toList();
   }
 
-  /** Adds the older messages that compaction has kept, whose offsets have gaps. */
+  /** A view that also includes the older messages kept by compaction, whose offsets have gaps. */
   public PartitionHistory withCompacted() {
     long first =
         extent.segments().stream()
@@ -69,7 +69,7 @@ public final class PartitionHistory {
     return manifest.restores().advance(manifest.firstOffset(), messages);
   }
 
-  /** The offset of the last {@code count} stored messages. */
+  /** The offset at which the last {@code count} stored messages start. */
   public long offsetOfLast(long count) {
     return Math.max(firstOffset, extent.offsetOfLast(count));
   }
@@ -104,7 +104,10 @@ public final class PartitionHistory {
         : nanos;
   }
 
-  /** Seeking must work without the object, because that is how a channel gets past it. */
+  /**
+   * Treats a lost archive object as an empty result. Seeking must work without the object, because
+   * a seek is how a channel gets past it.
+   */
   private static CompletionStage<OptionalLong> emptyIfObjectIsLost(Throwable failure) {
     return NodeArchive.causeOf(failure)
             .filter(cause -> cause.kind() != Kind.UNAVAILABLE)
@@ -124,7 +127,7 @@ public final class PartitionHistory {
     IntFunction<CompletionStage<Optional<MessageBatch>>> starts =
         n -> first(segments.get(n), 1, batch -> true);
     int local = localFrom();
-    // The segments on the disk come first, so that a recent time does not depend on the archive.
+    // Search the local segments first, so that finding a recent time does not need the archive.
     return lastBefore(nanos, starts, local, segments.size())
         .thenCompose(
             last ->
@@ -196,9 +199,7 @@ public final class PartitionHistory {
     return 0;
   }
 
-  /**
-   * Searches a segment that starts before that time; all later ones start at that time or later.
-   */
+  /** Searches the last segment that starts before {@code nanos}. */
   private CompletionStage<Long> firstFrom(Segment segment, long nanos) {
     OffsetIndex index = segment.index();
     return lastBefore(

@@ -17,13 +17,10 @@ import java.util.function.Supplier;
 /**
  * Limits the number of concurrent read streams from the store, across all partitions, channels and
  * requests. Further reads are queued. Idle streams are closed to admit queued reads, so a stalled
- * consumer holds no memory. Thread-safe.
+ * consumer ties up no memory. Thread-safe.
  */
 final class ReadMemory {
-  /**
-   * Buffer memory per stream. A stream holds about five events, so this is sized for 1 MiB
-   * messages.
-   */
+  /** Buffer memory per stream. A stream buffers about five events, so this fits 1 MiB messages. */
   static final long STREAM_BYTES = 6 << 20;
 
   private static final int STREAM_EVENTS = 5;
@@ -37,8 +34,9 @@ final class ReadMemory {
   private final HeapBudget budget;
   private final WaitQueue line;
 
-  // These two limit concurrency rather than memory. Scans are slow and the archive may hang, so
-  // each kind gets half of the streams. A read is admitted here before it joins the common queue.
+  // These two queues limit concurrency rather than memory. Scans are slow and the archive may
+  // hang, so each kind gets at most half of the streams. Such a read must pass its own queue
+  // before it joins the common one.
   private final WaitQueue clientScans;
   private final WaitQueue archiveReads;
 
@@ -79,7 +77,8 @@ final class ReadMemory {
   CompletionStage<Permit> reserve(ReadReply.Stored stored) {
     // Frame headers make an event of small messages many times larger than the original publish.
     long headerBytes = stored.eventMessagesMax() * MessageFrame.HEADER_BYTES;
-    // Even a small heap admits two streams, or one that hangs on the archive would block the disk.
+    // Allow two streams even on a small heap. Otherwise, one that hangs on the archive would
+    // block all reads from the disk.
     long bytes =
         Math.max(Math.min(STREAM_BYTES, budget.bytesMax() / 2), STREAM_EVENTS * headerBytes);
     return stored.isEvicted()
@@ -87,7 +86,10 @@ final class ReadMemory {
         : enter(line, bytes);
   }
 
-  /** Joins the common queue. The slot is released with the memory, or if the read is rejected. */
+  /**
+   * Joins the common queue. The {@code slot} in the archive queue is released together with the
+   * memory, or when the read is rejected.
+   */
   private CompletionStage<Permit> enterWith(Permit slot, long bytes) {
     return enter(line, bytes)
         .whenComplete(
@@ -119,7 +121,7 @@ final class ReadMemory {
     return turn.thenApply(go -> reservation::close);
   }
 
-  /** Runs a self-terminating read as soon as memory is available. */
+  /** Runs a read that closes its own stream, as soon as memory is available. */
   <T> CompletionStage<T> run(ReadReply.Stored stored, Supplier<CompletionStage<T>> read) {
     return holding(reserve(stored), read);
   }

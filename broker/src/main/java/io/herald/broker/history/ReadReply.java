@@ -22,14 +22,15 @@ public sealed interface ReadReply {
   }
 
   /**
-   * The batch is in the store, in this event or a later one, unless it is lost.
+   * The batch is in the store, in the event at {@code fromSequenceNr} or a later one, unless it is
+   * lost.
    *
    * @param endOffset the end of the segment
    * @param eventMessagesMax the maximum number of messages in any event of the segment
    * @param current the segment's latest entry in the manifest, which changes when it is archived;
    *     null once it has been deleted. Thread-safe
    * @param onMissing reports that the store lacks the segment or a part of it, and returns the
-   *     failure of the read. Thread-safe
+   *     exception with which the read fails. Thread-safe
    */
   record Stored(
       String persistenceId,

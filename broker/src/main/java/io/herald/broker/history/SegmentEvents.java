@@ -17,14 +17,14 @@ import java.util.stream.IntStream;
 import scala.PartialFunction;
 
 /**
- * One pass over a segment. It reads the local copy as far as that is intact, and the rest from the
- * archive. Readers skip the messages that a pass leaves out, so it leaves out only corrupt records
- * and what an operator has declared lost. If files are missing and the archive has no copy, the
- * pass fails.
+ * Reads a segment's events once: from the local copy as far as that is intact, and the rest from
+ * the archive. Callers skip any messages that are omitted here, so this class omits only corrupt
+ * records and messages that an operator has declared lost. If files are missing and the archive has
+ * no copy, the read fails.
  *
  * <p>The manifest records that a segment is archived or deleted before its local copy is purged,
- * except on a full disk. It is therefore enough to consult the manifest after the local copy has
- * ended.
+ * except on a full disk. It is therefore enough to consult the manifest after reaching the end of
+ * the local copy.
  */
 final class SegmentEvents {
   private final ReadReply.Stored stored;
@@ -38,7 +38,7 @@ final class SegmentEvents {
     this.nextSequenceNr = stored.fromSequenceNr();
   }
 
-  /** The events, for a single run. */
+  /** The segment's events. The source may be run only once. */
   Source<EventEnvelope, NotUsed> events(NodeArchive archive) {
     Source<EventEnvelope, NotUsed> first = stored.isEvicted() ? Source.empty() : local();
     return first
@@ -99,21 +99,23 @@ final class SegmentEvents {
     return mayBeEmpty ? failIfEmpty(archive) : Source.empty();
   }
 
-  /** A log without any event is missing, even if the store does not know that it ever had one. */
+  /**
+   * Reports a segment with no events as missing, even if the store has no record that it had any.
+   */
   private Source<EventEnvelope, NotUsed> failIfEmpty(NodeArchive archive) {
     return read(1, Long.MAX_VALUE)
         .take(1)
         .fold(true, (isEmpty, first) -> false)
         .flatMapConcat(
             isEmpty -> {
-              if (stored.isArchived()) { // and evicted, just now
+              if (stored.isArchived()) { // the segment was archived and evicted just now
                 return rest(archive);
               }
               return isEmpty ? missing(stored.current().get()) : Source.empty();
             });
   }
 
-  /** Reads the whole local copy, and emits what is missing from it. For a single run. */
+  /** Reads the whole local copy, and emits what is missing from it. May be run only once. */
   Source<Damage, NotUsed> damage(Segment segment) {
     var finder = new DamageFinder(segment);
     return remains(1, finder)
@@ -127,7 +129,10 @@ final class SegmentEvents {
             });
   }
 
-  /** A failure overtakes buffered events, so the events before a gap are read a second time. */
+  /**
+   * Reads the events that still exist, continuing past gaps. A gap fails the stream, which discards
+   * its buffered events, so the events just before a gap are read a second time.
+   */
   private Source<EventEnvelope, NotUsed> remains(long from, DamageFinder finder) {
     return visit(from, Loss.END, finder)
         .recoverWithRetries(

@@ -78,7 +78,7 @@ final class BackwardSearch {
     long size = Math.min(bytes, search.scanBytes() - bytes);
     Window window = new Window(Math.max(start, history.startBefore(reached, size)));
     CompletionStage<Boolean> read = history.scan(window.from, window).thenApply(done -> true);
-    // An outage of the archive must not hide the recent hits. The next page reports it.
+    // An archive outage must not hide the recent hits, so only the next page reports it.
     return (messages == 0 ? read : NodeArchive.orElse(read, false))
         .thenCompose(
             isRead -> {
@@ -105,7 +105,7 @@ final class BackwardSearch {
     bytes += window.size;
   }
 
-  /** Searches the messages from an offset up to those that have been searched. */
+  /** Searches the messages from {@code from} up to the start of the range already searched. */
   private final class Window implements Predicate<MessageBatch> {
     private final long from;
     private final Deque<StoredMessage> kept = new ArrayDeque<>(); // newest first

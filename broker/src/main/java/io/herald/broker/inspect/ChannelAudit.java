@@ -20,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The message counts of one channel. Most are collected in the channel's actor, and the rest in the
- * partition's.
+ * partition's actor.
  *
  * @param readableTo the first offset that the channel may not read
  * @param oldestUnfinished all messages below this offset are finished

@@ -13,7 +13,7 @@ import java.util.Optional;
  * The state of a message in one channel.
  *
  * @param attempts number of deliveries, 0 to 65,535; also 0 if no longer known
- * @param clientId the ID of the client that holds it, as in /stats; empty unless it is in flight
+ * @param clientId the ID of the client that has it in flight, as in /stats; otherwise empty
  * @param hostname that client's hostname, as in /stats
  * @param remoteAddress that client's address, {@code host:port}
  * @param sinceMillis in flight: when it was delivered; finished: when it ended, if that is known;
@@ -21,8 +21,8 @@ import java.util.Optional;
  * @param untilMillis in flight: when it times out; deferred: when it is due; in epoch milliseconds,
  *     otherwise 0
  * @param timeline recorded events, oldest first
- * @param outcome the {@link Outcome#word} of a message in the state {@link State#FINISHED}. It is
- *     text, because older nodes reject new constants
+ * @param outcome the {@link Outcome#word} of a message in the state {@link State#FINISHED}. It is a
+ *     string, because older nodes reject unknown enum constants
  * @param reason why it is blocked or being dead-lettered
  * @param mayBeDeadLettered whether the channel no longer knows if it has dead-lettered the message
  */
@@ -79,7 +79,8 @@ public record ChannelTrace(
       return known;
     }
     TraceEvent last = timeline.get(timeline.size() - 1);
-    // The timeline does not record whether the client is one that gives up.
+    // Some client libraries discard a message with a FIN at this attempt. The timeline does not
+    // record the library, so such a FIN leaves the outcome unknown.
     return last.isFinal() && !(last.isFinish() && last.attempts() == ChannelAccess.GIVE_UP_ATTEMPT)
         ? last.what()
         : known;
@@ -116,7 +117,7 @@ public record ChannelTrace(
   public enum State {
     /** The channel started after this message and never receives it. */
     BEFORE_START,
-    /** Held at the topic, which is paused. */
+    /** Not yet passed to the channel, because the topic is paused. */
     HELD,
     /** Not read yet, because earlier messages come first. */
     UNREAD,
@@ -124,7 +125,7 @@ public record ChannelTrace(
     WAITING,
     /** Waiting for an earlier message with the same ordering key. */
     WAITING_FOR_KEY,
-    /** Has failed, and holds its ordering key until an operator retries or skips it. */
+    /** Has failed, and blocks its ordering key until an operator retries or skips it. */
     BLOCKED,
     /** Being fetched from the log, to be delivered next. */
     FETCHING,

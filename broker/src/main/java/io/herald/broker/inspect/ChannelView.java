@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 
 /**
  * Shows the messages of a channel: their states from the ledger, with the names of the clients that
- * hold them.
+ * have them in flight.
  */
 public final class ChannelView {
   private static final Comparator<Deferral> BY_DUE_TIME =
@@ -152,8 +152,8 @@ public final class ChannelView {
   }
 
   /**
-   * The deferred messages that are due first, read or unread. For each span, only the first message
-   * is known.
+   * The deferred messages that are due first, read or unread. For each span of parked messages,
+   * only the earliest is known.
    */
   private Stream<Peeked> deferred(int limit) {
     long now = NodeClock.millis();

@@ -32,7 +32,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
   /** Well within the timeout of a request. */
   public static final long ARCHIVE_MILLIS_MAX = 8_000;
 
-  /** Allows the longest time for the archive. */
+  /** Allows the maximum time for checking the archive. */
   public CheckConsistency() {
     this(ARCHIVE_MILLIS_MAX);
   }
@@ -116,7 +116,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
    * @param deadLettered moved to the dead-letter topic
    * @param expired expired before delivery
    * @param skipped skipped because they are for other channels
-   * @param held held at the topic, which is paused
+   * @param held not yet passed to the channel, because the topic is paused
    * @param cursor whether the stored cursor is up to date
    * @param differences discrepancies between the counts; normally empty
    */

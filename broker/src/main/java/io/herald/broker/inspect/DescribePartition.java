@@ -188,7 +188,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
     long first = partition.firstOffset();
     long tail = partition.tail();
     Restores restores = partition.restores();
-    // Counted before further messages are published.
+    // Count now, because more messages may be published during the read below.
     long heldFrom = Math.max(first, partition.releasedTo());
     long held = restores.count(heldFrom, tail) - partition.extent().lostFrom(heldFrom);
     long messages =

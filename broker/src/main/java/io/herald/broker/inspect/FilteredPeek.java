@@ -12,18 +12,25 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /**
- * Applies a filter to one peek. It runs on the node that received the request, because reading
- * whole bodies would hold up the partition's event loop. Thread-safe.
+ * Applies a filter to one peek. It runs on the node that received the request, because searching
+ * whole bodies would block the partition's event loop. Thread-safe.
  */
 public final class FilteredPeek {
-  /** After this much from all partitions together, each remaining one is read only once. */
+  /**
+   * Once this many bytes have been read from all partitions together, each remaining partition is
+   * queried only once.
+   */
   private static final long READ_BYTES_MAX = 64 << 20;
 
   private final MessageFilter.Matcher filter;
   private final Function<MessageQuery, CompletionStage<SortedMap<Integer, ChannelPeek>>> asking;
   private final AtomicLong readBytes = new AtomicLong();
 
-  /** Wraps a function that sends a request, and whose result does not complete on an event loop. */
+  /**
+   * Creates a filtered peek.
+   *
+   * @param asking sends a request; the stage that it returns must not complete on an event loop
+   */
   public FilteredPeek(
       MessageFilter filter,
       Function<MessageQuery, CompletionStage<SortedMap<Integer, ChannelPeek>>> asking) {
@@ -77,7 +84,10 @@ public final class FilteredPeek {
         filter.shown(whole.message(), bodyBytesMax), whole.trace(), whole.before());
   }
 
-  /** A round with missing messages ends the page, so that they are reported. */
+  /**
+   * Whether to read more. Lost or unreadable messages end the page, so that the response reports
+   * them.
+   */
   private static boolean wantsMore(PeekChannel peek, ChannelPeek found) {
     return found.hasMore()
         && found.entries().size() < peek.limit()

@@ -32,7 +32,8 @@ public record ListKeys(int partition, ChannelName channel, int limit)
    * The keys of a channel on one partition.
    *
    * @param orderBy the effective {@code order-by} setting; empty if the channel is not ordered
-   * @param keys first the key that causes the limit, then blocked keys, then the longest queues
+   * @param keys first the key with the longest queue, if too many messages are waiting; then
+   *     blocked keys; then the others by queue length
    * @param processable see {@link LedgerView#processable}
    */
   public record KeysListed(String orderBy, Ordering totals, List<BusyKey> keys, long processable)
@@ -52,8 +53,9 @@ public record ListKeys(int partition, ChannelName channel, int limit)
    * A key and the message that its other messages wait for.
    *
    * @param key empty if the channel is ordered by partition, or the message cannot be read
-   * @param waiting number of later messages that the channel has read
-   * @param isAtLimit whether this is the longest queue of a partition that has reached the limit
+   * @param waiting number of later messages with this key that the channel has read
+   * @param isAtLimit whether this is the longest queue in a partition that has stopped reading
+   *     because too many messages are waiting
    * @param reason why the message last failed; empty if it has not, or if that is not known
    */
   public record BusyKey(

@@ -38,9 +38,9 @@ public record MessageFilter(
   public static final MessageFilter ANY = containing("");
 
   private static final JsonFactory JSON = UntrustedJson.factory();
-  private static final ByteSearch ESCAPE = new ByteSearch("\\"); // names may contain escapes
+  private static final ByteSearch ESCAPE = new ByteSearch("\\"); // in escaped field names
 
-  /** A filter for any deduplication key. */
+  /** Creates a filter with no condition on the deduplication key. */
   public MessageFilter(
       String contains, String field, String value, String header, Optional<String> key) {
     this(contains, field, value, header, key, Optional.empty());
@@ -86,12 +86,15 @@ public record MessageFilter(
       return matches(whole.key(), whole.headers(), whole.body(), 0, whole.body().length);
     }
 
-    /** Shortens a matching message to {@code bodyBytesMax}, and adds the match. */
+    /** Truncates a matching message to {@code bodyBytesMax}, and adds an excerpt of the match. */
     public StoredMessage shown(StoredMessage whole, int bodyBytesMax) {
       return whole.shown(bodyBytesMax, match(whole.body(), 0, whole.body().length));
     }
 
-    /** The message whose frame starts at {@code at}, as {@link #shown}; empty unless it matches. */
+    /**
+     * The message whose frame starts at {@code at}, truncated as by {@link #shown}; empty if it
+     * does not match.
+     */
     Optional<StoredMessage> select(MessageBatch batch, int at, long offset, int bodyBytesMax) {
       byte[] bytes = batch.bytes();
       int from = at + MessageFrame.HEADER_BYTES;

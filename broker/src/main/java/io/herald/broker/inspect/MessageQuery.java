@@ -42,8 +42,8 @@ public interface MessageQuery extends PartitionRequest {
 
   /**
    * First queries all partitions for their positions only, and then fetches messages from those
-   * that have any. If a partition's messages do not fit, its first response is returned, which
-   * indicates where to continue.
+   * that have any. Once the total size limit is reached, the remaining partitions contribute only
+   * their position, which tells the client where to continue.
    *
    * @param asking sends a request and returns the responses by partition
    */

@@ -150,7 +150,8 @@ public final class MessageReader {
    * @param lost the offsets of messages that are no longer stored
    * @param unreadable the offsets of messages that the archive did not return, if that is tolerated
    * @param isTruncated whether further messages were omitted because of their size
-   * @param missingTo if above the last offset that was read, no message is stored between the two
+   * @param missingTo no message is stored between the last offset that was read and this one, if
+   *     this one is higher
    */
   public record MessagesRead(
       List<StoredMessage> messages,

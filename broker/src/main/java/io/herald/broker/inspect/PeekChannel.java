@@ -84,9 +84,9 @@ public record PeekChannel(
     DEFERRED,
     /** The ready messages that wait for an earlier message with the same key. */
     WAITING_FOR_KEY,
-    /** The ready messages that have failed, and hold their keys until an operator intervenes. */
+    /** The ready messages that have failed, and block their keys until an operator intervenes. */
     BLOCKED,
-    /** The latest finished messages that a client has probably discarded at its own limit. */
+    /** Recently finished messages that a client probably discarded at its own attempt limit. */
     GAVE_UP
   }
 

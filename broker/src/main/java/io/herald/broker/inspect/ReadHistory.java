@@ -117,8 +117,8 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
     }
 
     /**
-     * Builds the result. If the store has lost all remaining messages, the caller need not wait for
-     * them.
+     * Builds the result. If the store has lost all remaining messages, the next offset is the tail,
+     * so that the caller does not wait for them.
      *
      * @param tail the offset after the last message when the read started
      */

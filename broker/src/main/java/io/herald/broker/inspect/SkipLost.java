@@ -37,33 +37,36 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives up on the messages whose only copy is missing from the store, or is a missing or corrupt
- * object in the archive; returns {@link LostMessages}. The intact parts of a segment are kept. One
- * write to the manifest decides, and each channel applies it now or when it starts, so a crash
- * leaves nothing half done.
+ * Declares messages lost and skips them, if their only copy is missing from the store, or is a
+ * missing or corrupt object in the archive; returns {@link LostMessages}. The intact parts of a
+ * segment are kept. The loss is committed by a single write to the manifest, which each channel
+ * applies immediately or when it next starts, so a crash leaves nothing half done.
  *
- * @param isArchiveLost whether objects count as lost although they were uploaded to another archive
+ * @param isArchiveLost whether objects count as lost even if they were uploaded to another archive
  */
 public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements PartitionRequest {
   private static final Logger LOG = LoggerFactory.getLogger(SkipLost.class);
   private static final Duration AUDIT_LIMIT = Duration.ofSeconds(7);
 
-  /** Leaves time for the check of a segment that has just begun. */
+  /**
+   * No further segments are checked after this time. It is short, so that a check in progress can
+   * still finish before the request times out.
+   */
   static final Duration STORE_AUDIT_LIMIT = Duration.ofSeconds(3);
 
   /** Limits the size of the write to the manifest. */
   private static final int OBJECTS_MAX = 1000;
 
-  /** Each corrupt object is downloaded again, within the timeout of the request. */
+  /** Each corrupt object is downloaded again, and all downloads must fit in the request timeout. */
   private static final int CORRUPT_OBJECTS_MAX = 8;
 
   /**
    * The lost messages of one partition.
    *
-   * @param objects the number of segments that are handled, on the disk or in the archive
+   * @param objects the number of affected segments, on the disk or in the archive
    * @param messages the number of messages that cannot be read from them, finished or not
-   * @param discarded the unfinished ones, summed over the channels, or those that are held if there
-   *     is no channel
+   * @param discarded the number of these messages that are unfinished, summed over the channels; if
+   *     there is no channel, the number that are waiting for one
    * @param offsets as {@code FIRST..LAST}; a compacted segment has gaps in its range
    * @param remaining the number of further objects that appear to be lost, and need another request
    * @param isIncomplete whether the open segment is missing, and may have had further messages
@@ -112,8 +115,8 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
   }
 
   /**
-   * Only a dry run searches the listed objects; the request that follows it reads its findings
-   * again.
+   * Audits the store and the archive. Only a dry run also reads objects that appear to be intact.
+   * The real request, which follows it, rereads only the suspect objects.
    */
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
@@ -152,7 +155,10 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
     }
   }
 
-  /** Rejects the request if not. */
+  /**
+   * Checks that the lost objects were uploaded to this archive, and that all replicas use it. If
+   * not, rejects the request and returns false.
+   */
   private boolean isRightArchive(
       PartitionAccess partition,
       ReplyTarget replyTo,
@@ -279,7 +285,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       replyTo.answer(result);
     } else if (policy == DiscardPolicy.REFUSE
         && (result.discarded() > 0 || result.isIncomplete())) {
-      // The caller has just counted none.
+      // The preceding dry run found nothing to discard, so this loss is new.
       replyTo.refuse(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
     } else {
       partition.declareLost(
@@ -302,7 +308,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
         partition.id(),
         result.messages(),
         result.discarded());
-    // Visits wait until the channels have updated their statistics.
+    // This empty visit delays the reply until the channels have updated their statistics.
     partition.<Boolean>visitAll(
         replyTo, (name, channel, seen) -> seen.complete(true), all -> replyTo.answer(result));
   }

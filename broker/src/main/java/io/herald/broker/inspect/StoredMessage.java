@@ -44,7 +44,7 @@ public record StoredMessage(
     Optional<String> publisherClientId,
     Optional<String> publisherIdentity) {
 
-  /** A message without a match, and without its publisher's names. */
+  /** Creates a message with no filter match, publisher client ID or publisher identity. */
   public StoredMessage(
       long id,
       long timestampNanos,
@@ -70,7 +70,7 @@ public record StoredMessage(
         Optional.empty());
   }
 
-  /** A copy with at most {@code bodyBytesMax} of the body, and with the match unless that is 0. */
+  /** A copy with the body truncated to {@code bodyBytesMax}. If that is 0, the match is omitted. */
   StoredMessage shown(int bodyBytesMax, Optional<Excerpt> found) {
     byte[] prefix = body.length <= bodyBytesMax ? body : Arrays.copyOf(body, bodyBytesMax);
     return new StoredMessage(
@@ -88,7 +88,7 @@ public record StoredMessage(
         publisherIdentity);
   }
 
-  /** The message that has failed, given the {@link #deadLetter} of this one. */
+  /** Reconstructs the original failed message from this message's {@link #deadLetter}. */
   public StoredMessage original(DeadLetter letter) {
     return new StoredMessage(
         letter.id(),

@@ -112,7 +112,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private Ownership ownership; // null until it is set
   private ActorRef<WriteEvents<E>> writer; // null during a backoff
   private Phase phase;
-  private Persist<E> waiting; // held until the writer has recovered
+  private Persist<E> waiting; // buffered until the writer has recovered
   private boolean isStopping;
   private long recoveredNanos;
   private int retries;
@@ -172,7 +172,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       BiFunction<S, E, S> apply,
       SnapshotSchedule<E, S> snapshots,
       Consumer<Reply<S>> owner) {
-    Object topic = FairScheduler.actorOwner(); // this runs in the parent
+    Object topic = FairScheduler.actorOwner(); // read here, while still in the parent actor
     return Behaviors.setup(
         context -> {
           FairScheduler.chargeActorTo(topic);
@@ -249,7 +249,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     getContext().watchWith(started, from(started, () -> failed("the writer has stopped")));
   }
 
-  /** Ignores reports from a writer that has been replaced. */
+  /** Wraps a writer's report in a command that does nothing if that writer has been replaced. */
   private Command<E> from(ActorRef<WriteEvents<E>> sender, Runnable report) {
     return new Resumed<>(
         () -> {
@@ -296,13 +296,13 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     private final ActorContext<WriteEvents<E>> context;
     private final OwnedEvents<E, S> events = new OwnedEvents<>(this::applied);
     private long snapshotSequenceNr = -1; // of the latest snapshot; 0 = none, -1 = not known yet
-    private long attemptSequenceNr; // of the latest snapshot, even if it failed
-    private long entryCount; // in the events since then
+    private long attemptSequenceNr; // of the latest snapshot attempt, successful or not
+    private long entryCount; // entries in the events since that attempt
 
     Writer(ActorContext<WriteEvents<E>> context) {
       super(persistenceId, WAIT_FOR_STOP);
       this.context = context;
-      context.setLoggerName(EventKeeper.class); // Akka would walk the stack to find one
+      context.setLoggerName(EventKeeper.class); // or Akka walks the stack to find a name
     }
 
     @Override
@@ -324,7 +324,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     public EventHandler<S, Object> eventHandler() {
       return (state, event) -> {
         if (snapshotSequenceNr < 0) {
-          snapshotIsAt(lastSequenceNumber(context) - 1); // the replay starts after it
+          snapshotIsAt(lastSequenceNumber(context) - 1); // replay starts right after the snapshot
         }
         return events.apply(state, event, () -> lastSequenceNumber(context));
       };
@@ -361,7 +361,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     @Override
     public CommandHandler<WriteEvents<E>, Object, S> commandHandler() {
       return (state, write) -> {
-        // Not earlier, because a recovery holds one of Akka's node-wide permits.
+        // Charge the topic only after recovery. A recovery occupies one of Akka's node-wide
+        // permits, so the scheduler must not delay it.
         FairScheduler.chargeActorTo(topic);
         if (write.ownership() != null) {
           events.ownedBy(write.ownership());
@@ -412,15 +413,16 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
    * The owner's side of an {@link EventKeeper}: the stored state and a queue of events to be
    * written.
    *
-   * <p>In a shared store, a failed write may still arrive after the keeper has recovered. The next
-   * write is therefore a no-op that occupies the failed write's sequence number. Owners that use
-   * {@link #outlivingLease} skip the no-op and check {@link #isInDoubt}.
+   * <p>In a shared store, a write that was reported as failed may still reach the store after the
+   * keeper has recovered. The next write is therefore a no-op that occupies the failed write's
+   * sequence number. Owners that use {@link #outlivingLease} skip the no-op and check {@link
+   * #isInDoubt}.
    */
   public static final class KeptState<E, S> {
     private final ActorRef<EventKeeper.Command<E>> keeper;
     private final Deque<Write<E>> writes = new ArrayDeque<>();
 
-    @SuppressWarnings("unchecked") // OwnedEvents does not pass it on
+    @SuppressWarnings("unchecked") // the no-op is not an E, but OwnedEvents filters it out
     private final Write<E> barrier =
         new Write<>(List.of((E) OwnedEvents.NoOpEvent.INSTANCE), () -> {}, () -> {});
 
@@ -497,8 +499,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     }
 
     /**
-     * Writes a no-op. If that succeeds, no earlier owner or write can change the state anymore, and
-     * no later owner had started when this was called.
+     * Writes a no-op as a fence. If it succeeds, no former leader or earlier write can change the
+     * state anymore, and no newer leader had started when this was called.
      */
     public void fence(Runnable onPersisted, Runnable onFailed) {
       persist(barrier.events(), onPersisted, onFailed);

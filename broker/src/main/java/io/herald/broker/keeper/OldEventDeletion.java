@@ -29,7 +29,8 @@ class OldEventDeletion extends AbstractPersistentActor {
   }
 
   static Props create(String id, PersistencePlugins plugins, long snapshotSequenceNr) {
-    // Akka's constructor reads the plugins before fields are set, but after variables are captured.
+    // Akka's constructor asks for the plugin IDs before our fields are set. Variables captured
+    // by an anonymous class are already set by then.
     return Props.create(
         OldEventDeletion.class,
         () ->

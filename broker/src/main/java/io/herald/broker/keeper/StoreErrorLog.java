@@ -8,8 +8,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs actors' failed reads and writes. If the store is unavailable, thousands fail, so they share
- * one log line every few seconds. At debug level, Akka logs each failure with its cause.
+ * Logs actors' failed reads and writes. If the store is unavailable, thousands of actors fail at
+ * once, so this logs only one line every few seconds. At debug level, Akka logs each failure with
+ * its cause.
  */
 public final class StoreErrorLog {
   private static final Logger LOG = LoggerFactory.getLogger(StoreErrorLog.class);

@@ -7,13 +7,13 @@ import java.util.function.ToDoubleFunction;
 
 /**
  * Divides a limit among the nodes that receive publishes for it (max-min fairness). Nodes that need
- * less than an equal share keep what they use, and the others divide the rest. A node has one share
- * for each publisher that competes on it.
+ * less than an equal share keep what they use, and the others divide the rest. A node gets one
+ * share for each of its publishers that competes for the limit.
  */
 final class ClusterShare {
   private ClusterShare() {}
 
-  /** The part of the limit that this node may use, given one usage for each other node. */
+  /** The part of the limit that this node may use, given the usage reported by each other node. */
   static Rate of(Rate limit, double competitors, List<PublishUsage> others) {
     return new Rate(
         share(limit.messages(), competitors, others, PublishUsage::messagesPerSecond),

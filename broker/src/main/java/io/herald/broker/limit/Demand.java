@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 
-/** What one publish asks of its topic's limit. Not thread-safe. */
+/** The messages and bytes that one publish counts against its topic's limit. Not thread-safe. */
 public final class Demand {
   /**
    * The messages of a publish that belong to one publisher or header value.
@@ -36,7 +36,7 @@ public final class Demand {
    *
    * @param publisher the client's ID or, if it has none, its IP address
    * @param bytes the total size of the bodies
-   * @param headers by zero-based index
+   * @param headers the messages' headers, by zero-based index in the publish
    * @param sizes passes the size of each body to its argument, in order; used only if the messages
    *     have headers
    */

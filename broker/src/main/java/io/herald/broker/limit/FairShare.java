@@ -5,12 +5,14 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 
 /**
- * Decides which publishers are below their fair share of a limit that they have in common. Each
- * publish is a debt of its publisher, and the limit repays all debts at equal speed (processor
- * sharing). What one publisher leaves unused thus goes to the others, but its debt does not.
+ * Decides which publishers are below their fair share of a common rate limit. Each publish adds its
+ * cost to its publisher's debt, and the limit's rate pays off all debts at equal speed (processor
+ * sharing). The capacity that one publisher leaves unused thus goes to the others, but one
+ * publisher's debt is never charged to another.
  *
- * <p>Costs and debts are in milliseconds of the whole limit. The total debt is bounded however many
- * names publishers use, because more debtors leave each of them a smaller allowance.
+ * <p>Costs and debts are measured in the milliseconds that the whole limit needs to cover them. The
+ * total debt is bounded however many names publishers use, because the more publishers are in debt,
+ * the less each may owe.
  */
 final class FairShare {
   /** A publish is oversized if its publisher's share takes longer than this to repay it. */
@@ -19,10 +21,10 @@ final class FairShare {
   /** The number of oversized publishes that may be repaid at the same time. */
   private static final int OVERSIZED_MAX = 8;
 
-  /** The number of new names that get a share each. Further ones have one share together. */
+  /** The number of new publisher names that get their own share. Any further ones share one. */
   private static final int NEW_NAMES_MAX = 8;
 
-  /** The state of one publisher. Positions are values of {@link FairShare#repaid}. */
+  /** The state of one publisher. Its times are virtual: values of {@link FairShare#repaid}. */
   static final class Account {
     private final FairShare owner;
     private final long number;
@@ -45,7 +47,9 @@ final class FairShare {
   private final NavigableSet<Account> debtors = new TreeSet<>(SMALLEST_DEBT_FIRST);
   private final Account common;
 
-  /** What a publisher that was always in debt would have repaid by now. */
+  /**
+   * Virtual time: the total that a publisher would have repaid by now if it were always in debt.
+   */
   private double repaid;
 
   private double speed = 1;
@@ -60,7 +64,9 @@ final class FairShare {
     common = new Account(this);
   }
 
-  /** Returns the account if it belongs to this limit, and a new one otherwise or for null. */
+  /**
+   * Returns the given account if it belongs to this limit; otherwise, or if null, a new account.
+   */
   Account open(Account known) {
     return known != null && known.owner == this ? known : new Account(this);
   }
@@ -91,7 +97,7 @@ final class FairShare {
   /**
    * The estimated time until a publish is within its publisher's share; 0 = now.
    *
-   * @param own null if there is no room to track the publisher
+   * @param own the publisher's account; null if there is no room to track the publisher
    */
   long millisUntil(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -101,8 +107,9 @@ final class FairShare {
   }
 
   /**
-   * Like {@link #millisUntil}, for a later part of a request. It need not wait for the earlier
-   * parts to be repaid, but counts as one publish with them if that makes it oversized.
+   * Like {@link #millisUntil}, for a later part of a request that is published in parts. It need
+   * not wait for the earlier parts to be repaid, but their debt counts toward whether it is
+   * oversized.
    */
   long millisUntilRest(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -117,7 +124,8 @@ final class FairShare {
       if (oversized >= OVERSIZED_MAX) {
         return Long.MAX_VALUE;
       }
-      // It must have saved up, or every publisher could exceed the limit by a huge batch at once.
+      // The publisher must have been idle long enough to earn the cost in advance. Otherwise,
+      // all publishers could exceed the limit at once, each by a huge batch.
       unsaved = cost - (repaid - account.publishedAt);
     }
     return (long) Math.ceil(Math.max(0, Math.max(missing, unsaved)) / share(account));
@@ -141,8 +149,8 @@ final class FairShare {
   }
 
   /**
-   * Reduces a debt to one burst, because the limit is not exhausted. Debts would otherwise grow
-   * while one publisher uses up the messages and another the bytes.
+   * Reduces a debt to one burst; called while the limit is not exhausted. Without this, debts would
+   * keep growing while one publisher uses up the message rate and another the byte rate.
    */
   void forgive(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -153,7 +161,7 @@ final class FairShare {
     }
   }
 
-  /** The average number of debtors since the previous call, which was this long ago. */
+  /** The average number of publishers in debt since the previous call, {@code millis} ago. */
   double takeDebtors(long millis) {
     double average = debtorMillis / millis;
     debtorMillis = 0;

@@ -6,10 +6,11 @@ import io.herald.cluster.membership.PublishUsage;
 import java.util.List;
 
 /**
- * The token buckets of a topic, a publisher or a header value. A publish is allowed whenever they
- * are not empty, and may leave them in debt. One that is larger than the burst therefore gets
- * through whole, and delays the next. If several members share the buckets, those below their
- * {@link FairShare} are allowed even then.
+ * The token buckets (messages and bytes) of a topic, a publisher or a header value. A publish is
+ * allowed whenever they are not empty, and may overdraw them. A publish that is larger than the
+ * burst is therefore admitted whole, and delays the next one. If several publishers (the members)
+ * share the buckets, those below their {@link FairShare} may publish even when the buckets are
+ * empty.
  */
 final class Group {
   final String name;
@@ -17,21 +18,21 @@ final class Group {
   long seenMillis;
 
   private final Rate limit;
-  private FairShare members; // null until it has any
-  private FairShare.Account account; // as a member of another group; null until it is one
-  private double competitors = 1; // as last reported to the other nodes
+  private FairShare members; // null until the group has members
+  private FairShare.Account account; // its account as a member of another group, or null
+  private double competitors = 1; // competing members, as last reported to the other nodes
 
   private final RateLimit messages;
   private final RateLimit bytes;
   private Rate rate;
-  private List<PublishUsage> elsewhere = List.of(); // from which the rate was computed
+  private List<PublishUsage> elsewhere = List.of(); // other nodes' usage; determines rate
 
   // Since the last call of takeUsage.
   private long usedMessages;
   private long usedBytes;
   private boolean wasLimited;
 
-  /** Creates full buckets, which hold the tokens of {@code burstMillis}. */
+  /** Creates full buckets, each with room for {@code burstMillis} worth of tokens. */
   Group(String name, Rate rate, long burstMillis, long now) {
     this.name = name;
     this.createdMillis = now;
@@ -42,7 +43,7 @@ final class Group {
     this.bytes = RateLimit.full(rate.bytes(), burstMillis, now);
   }
 
-  /** Limits this node to the part that the other nodes leave to it. */
+  /** Reduces this node's rate to the part of the limit that the other nodes leave to it. */
   void shareWith(List<PublishUsage> others) {
     if (!others.equals(elsewhere)) {
       elsewhere = others;
@@ -61,7 +62,7 @@ final class Group {
     return Math.max(messages.millisUntil(level, now), bytes.millisUntil(level, now));
   }
 
-  /** Takes tokens. Call {@link #millisUntil} first, which adds those that have accrued. */
+  /** Takes tokens. Call {@link #millisUntil} first, which refills the buckets. */
   void use(long messageCount, long byteCount) {
     messages.used(messageCount);
     bytes.used(byteCount);
@@ -122,7 +123,7 @@ final class Group {
     wasLimited = true;
   }
 
-  /** The usage since the previous call, which was this many milliseconds ago. */
+  /** Returns and resets the usage since the previous call, {@code millis} ago. */
   PublishUsage takeUsage(String topic, long millis, long now) {
     if (members != null) {
       members.advance(now);

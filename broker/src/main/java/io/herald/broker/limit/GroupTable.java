@@ -21,7 +21,7 @@ final class GroupTable {
   private static final long REPLACEABLE_MILLIS = 60_000;
   private static final long FORGOTTEN_MILLIS = 600_000;
 
-  /** As for client IDs. Truncating a name can only merge two groups. */
+  /** The same length limit as for client IDs. At worst, truncating a name merges two groups. */
   private static final int NAME_CHARS_MAX = 128;
 
   /** The heap that a group and its map entry use, without the characters of its name. */
@@ -30,7 +30,7 @@ final class GroupTable {
   private final Rate limit;
   private final HeapBudget budget;
   private final Map<String, Group> fresh = new LinkedHashMap<>(); // oldest first
-  private final Map<String, Group> established = new LinkedHashMap<>(16, 0.75f, true); // idle first
+  private final Map<String, Group> established = new LinkedHashMap<>(16, 0.75f, true); // LRU order
 
   GroupTable(Rate limit, HeapBudget budget) {
     this.limit = limit;

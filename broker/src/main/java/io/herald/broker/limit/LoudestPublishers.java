@@ -41,7 +41,7 @@ public final class LoudestPublishers {
             .reversed()
             .thenComparing(Loud::publisher);
 
-    /** Adds what the same publisher sends to another node. */
+    /** Adds the same publisher's rates on another node. */
     public Loud plus(Loud other) {
       return new Loud(
           publisher,
@@ -52,7 +52,9 @@ public final class LoudestPublishers {
     }
   }
 
-  /** The counts of one publisher: of the current window, and of both windows together. */
+  /**
+   * The counts of one publisher in the current window. The "all" fields add the previous window.
+   */
   private static final class Entry {
     String address;
     long messages;
@@ -109,7 +111,7 @@ public final class LoudestPublishers {
     Entry entry = entries.get(publisher);
     if (entry == null) {
       entry = new Entry();
-      if (entries.size() < 2) { // always granted, so that a flood is found on a full node too
+      if (entries.size() < 2) { // ignore the budget, to detect floods even when it is full
         budget.add(ENTRY_BYTES);
       } else if (entries.size() == SIZE_MAX || !budget.tryTake(ENTRY_BYTES)) {
         Entry replaced = entries.remove(quietest());

@@ -16,11 +16,12 @@ import java.util.stream.Stream;
 
 /**
  * Decides whether a publish is within its topic's limit. A publish is atomic: it is allowed only if
- * all its groups are within the limit, and otherwise uses nothing.
+ * all its groups are within the limit, and otherwise consumes no tokens.
  *
- * <p>Each new name would bring a new burst. New names therefore also draw on one common group,
- * which refills at the rate of the limit but has room for the bursts of many names. Cycling through
- * names empties it, which affects only other new names.
+ * <p>Each new publisher name or header value starts with a full burst, so a client could evade the
+ * limit by changing names. New names therefore also draw on one common group, which refills at the
+ * rate of the limit but has room for the bursts of many names. A client that cycles through names
+ * empties that group, which affects only other new names.
  */
 final class PublishLimiter {
   static final long BURST_MILLIS = 1_000;
@@ -28,10 +29,10 @@ final class PublishLimiter {
   /** The burst that all new names share. */
   static final long NEW_NAMES_BURST_MILLIS = 100 * BURST_MILLIS;
 
-  /** The most that one publish takes from that burst, while more than half of it is left. */
+  /** The most that one publish takes from the new names' burst while that is over half full. */
   private static final double NEW_NAME_MILLIS_MAX = 10.0 * BURST_MILLIS;
 
-  /** How long the usage of other nodes applies, if they send no more. */
+  /** How long a usage report from another node stays valid if no newer one arrives. */
   static final long USAGE_VALID_MILLIS = 3_000;
 
   /** A topic's limit, and what happens above it. */
@@ -81,8 +82,9 @@ final class PublishLimiter {
   }
 
   /**
-   * Counts the publish and returns 0 if it is allowed; otherwise, the milliseconds to wait. A later
-   * part of a request does not wait for the earlier ones, unless it can go to the overflow.
+   * Counts the publish and returns 0 if it is allowed; otherwise, returns the milliseconds to wait.
+   * If a request is published in parts, a later part is not delayed by the tokens that the earlier
+   * parts used, unless it can go to the overflow partition.
    */
   long tryUse(Demand demand, Waiting waiting, long now) {
     boolean isRest =
@@ -123,7 +125,8 @@ final class PublishLimiter {
    * One part of a publish, and the limits that it counts against.
    *
    * @param group null if there is no room to track it
-   * @param member the publisher within the group; null if there is no room, or the limit is its own
+   * @param member the publisher within the group; null if there is no room to track it, or if each
+   *     publisher has its own limit
    * @param isNew whether the part also counts against the limit of all new names
    */
   private record Claim(Part part, Group group, Group member, boolean isNew) {}
@@ -170,7 +173,7 @@ final class PublishLimiter {
       group.use(part.messages(), part.bytes());
     }
     if (claim.isNew()) {
-      // One new publisher with a huge publish must not take the bursts of the other new ones.
+      // Cap the charge, so that one huge publish cannot use up the bursts of other new names.
       boolean isCapped = group != null && newNames.millisUntil(0.5, now) == 0;
       double millis = limit.millisFor((double) part.messages(), (double) part.bytes());
       double scale = isCapped ? Math.min(1, NEW_NAME_MILLIS_MAX / millis) : 1;
@@ -196,7 +199,7 @@ final class PublishLimiter {
         + (usage.isLimited() ? 1 : 0);
   }
 
-  /** Replaces what the other nodes use of this topic's limit. */
+  /** Records the other nodes' latest usage of this topic's limit. */
   void usedElsewhere(List<PublishUsage> usages, long now) {
     elsewhereMillis = now;
     elsewhere = usages.stream().collect(groupingBy(PublishUsage::group));

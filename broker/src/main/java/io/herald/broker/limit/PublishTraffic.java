@@ -19,7 +19,7 @@ import java.util.function.Predicate;
 
 /** The {@link TopicTraffic} of every topic that this node's clients use. Thread-safe. */
 public final class PublishTraffic implements PublishUsage.Exchange {
-  /** The number of usages in one heartbeat, which then has at most about 100 KB. */
+  /** The maximum number of usage reports in a heartbeat, which limits it to about 100 KB. */
   static final int USAGES_MAX = 200;
 
   /** Usage is measured over at least this time: two intervals between heartbeats. */
@@ -28,7 +28,11 @@ public final class PublishTraffic implements PublishUsage.Exchange {
   /** Other nodes are not told about groups that use less than this part of their limit. */
   private static final double WEIGHT_MIN = 0.01;
 
-  /** How long a limit and its counters outlive the route, without which a deletion goes unseen. */
+  /**
+   * How long a topic's limit and counters are retained after this node drops its route to the
+   * topic. They must expire, because a node without a route does not learn that the topic was
+   * deleted.
+   */
   static final long RELEASED_MILLIS = 3_600_000;
 
   private record Report(List<PublishUsage> usages, long receivedMillis) {}
@@ -40,7 +44,7 @@ public final class PublishTraffic implements PublishUsage.Exchange {
   private final Map<TopicName, TopicTraffic> topics = new ConcurrentHashMap<>();
   private final Set<TopicTraffic> limited = ConcurrentHashMap.newKeySet();
 
-  // Guarded by this.
+  // The fields below are guarded by this object's lock.
   private final Map<String, Report> reports = new HashMap<>();
   private final Map<TopicName, Long> releasedMillis = new HashMap<>();
   private List<PublishUsage> ownUsage = List.of();
@@ -50,7 +54,7 @@ public final class PublishTraffic implements PublishUsage.Exchange {
     this(HeapBudget.PUBLISHERS, () -> Math.floorDiv(NodeClock.monotonicNanos(), 1_000_000L));
   }
 
-  /** Creates an instance with another budget and another monotonic clock. */
+  /** Creates an instance with a custom budget and monotonic clock. */
   public PublishTraffic(HeapBudget budget, LongSupplier millis) {
     this.budget = budget;
     this.millis = millis;

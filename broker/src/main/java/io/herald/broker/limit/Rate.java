@@ -2,7 +2,7 @@ package io.herald.broker.limit;
 
 /** Messages and body bytes per second. In a limit, 0 means unlimited. */
 record Rate(double messages, double bytes) {
-  /** The part of a limit that this rate is, in the unit in which it is smaller. */
+  /** This rate as a fraction of a limit, in messages or in bytes, whichever fraction is smaller. */
   double partOf(Rate limit) {
     return Math.min(
         limit.messages == 0 ? 1 : messages / limit.messages,

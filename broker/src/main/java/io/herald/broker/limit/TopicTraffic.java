@@ -25,22 +25,24 @@ import org.slf4j.LoggerFactory;
 public final class TopicTraffic {
   private static final Logger LOG = LoggerFactory.getLogger(TopicTraffic.class);
 
-  /** Each topic logs once in this time, and all topics together a few times. */
+  /** In this interval, each topic logs at most one warning, and all topics together at most ten. */
   private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
 
   private static final LogLimit LOG_LIMIT = new LogLimit(10, LOG_INTERVAL);
 
   /** What the caller can do with a publish that has to wait. */
   public enum Waiting {
-    /** It can hold the publish. */
+    /** The caller can delay the publish. */
     POSSIBLE,
-    /** It has held the publish, which is already counted as delayed. */
+    /** The caller is already delaying the publish, so it has been counted as delayed. */
     BEGUN,
-    /** It must reject the publish. */
+    /** The caller cannot delay the publish, and must reject it. */
     IMPOSSIBLE,
-    /** It must reject the publish, of which an earlier part is stored. */
+    /** The caller must reject the publish, although an earlier part of the request is stored. */
     TOO_LATE,
-    /** It can neither hold nor reject the publish, of which the largest part is stored. */
+    /**
+     * The caller can neither delay nor reject the publish: the request's largest part is stored.
+     */
     ADMITTED
   }
 
@@ -124,8 +126,8 @@ public final class TopicTraffic {
   }
 
   /**
-   * With {@code wait} and an exhausted limit, the milliseconds that a publish takes at its
-   * publisher's share; otherwise 0. Counts nothing.
+   * How many milliseconds the publisher's share of the limit takes to cover a publish; 0 unless
+   * {@code when-limited} is {@code wait} and the limit is exhausted. Consumes no tokens.
    */
   public synchronized long turnMillis(Demand demand) {
     return limiter == null || limiter.rule().whenLimited() != WhenLimited.WAIT
@@ -165,7 +167,7 @@ public final class TopicTraffic {
    * Counts messages that are sent to a partition. Call it once per append.
    *
    * @param client the client's ID or, if it has none, its IP address
-   * @param headers by zero-based index
+   * @param headers the messages' headers, by zero-based index in the append
    * @param bytes the size of the bodies
    */
   public void published(String client, String address, Headers headers, int messages, long bytes) {
@@ -191,7 +193,7 @@ public final class TopicTraffic {
     return loudest.list(millis.getAsLong());
   }
 
-  /** Passes on each group's usage since the previous call, with the part of the limit it is. */
+  /** Reports each group's usage since the previous call, and that usage's fraction of the limit. */
   synchronized void takeUsage(BiConsumer<PublishUsage, Double> to) {
     if (limiter != null) {
       for (PublishUsage usage : limiter.takeUsage(name.value(), millis.getAsLong())) {

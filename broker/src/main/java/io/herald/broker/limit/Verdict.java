@@ -10,13 +10,13 @@ public record Verdict(Kind kind, long waitMillis, String reason) {
   public static final Verdict ADMIT = new Verdict(Kind.ADMIT, 0, "");
 
   public enum Kind {
-    /** Store it. */
+    /** Store the publish. */
     ADMIT,
-    /** Hold it, and ask again. */
+    /** Delay the publish, and check the limit again later. */
     WAIT,
-    /** Reject it. */
+    /** Reject the publish. */
     REFUSE,
-    /** Store it at low priority. */
+    /** Store the publish in the low-priority overflow partition. */
     OVERFLOW
   }
 

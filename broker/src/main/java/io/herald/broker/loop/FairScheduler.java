@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 public final class FairScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(FairScheduler.class);
 
-  /** The credit of an owner that has been quiet. Ordinary bursts are therefore never reordered. */
+  /** The time credit of an owner that has been idle. It keeps ordinary bursts in arrival order. */
   private static final long BURST = TimeUnit.MILLISECONDS.toNanos(50);
 
   /** The credit for one turn. */
@@ -40,7 +40,7 @@ public final class FairScheduler {
   /** The maximum charge per task; anything longer is assumed to be a process pause. */
   private static final long CHARGE_MAX = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /** How long other tasks may run before the waiting owners catch up with them. */
+  /** How far other tasks may get ahead, in run time, before queued tasks run out of turn. */
   private static final long OWED_MAX = TimeUnit.MILLISECONDS.toNanos(20);
 
   private static final FastThreadLocal<FairScheduler> OF_LOOP = new FastThreadLocal<>();
@@ -60,7 +60,7 @@ public final class FairScheduler {
   private final Executor later;
   private final LongSupplier nanoTime;
 
-  // Weak, so that an account ends with its last actor or task.
+  // Weak references, so that an account is collected along with its last actor or task.
   private final Map<Runnable, Account> byActor = new WeakHashMap<>();
   private final Map<Object, WeakReference<Account>> byOwner = new WeakHashMap<>();
 
@@ -74,7 +74,7 @@ public final class FairScheduler {
   private Account charged; // for the running task; null = none
   private long endedAt;
   private long nextTurnAt;
-  private long owed; // how much longer other tasks have run than those of the backlog
+  private long owed; // run time by which other tasks are ahead of the backlog's tasks
 
   private boolean isTurnPlanned;
   private boolean haveOthersRun;
@@ -106,7 +106,7 @@ public final class FairScheduler {
   }
 
   /**
-   * Charges the running actor to an owner from now on. Does nothing outside an event loop.
+   * Charges the running actor's time to an owner from now on. Does nothing outside an event loop.
    *
    * @param owner compared with {@code equals}, and must not refer to the actor; null = no change
    */
@@ -126,7 +126,8 @@ public final class FairScheduler {
   }
 
   /**
-   * A thread-safe executor that charges the running actor's owner; without one, a direct executor.
+   * A thread-safe executor whose tasks are scheduled for, and charged to, the running actor's
+   * owner. If there is no owner, it runs tasks directly.
    */
   public static Executor ownersExecutor() {
     FairScheduler loop = OF_LOOP.getIfExists();
@@ -139,7 +140,7 @@ public final class FairScheduler {
     runOrQueue(account(owner), task);
   }
 
-  /** Like {@link #run}, for a task of Akka. */
+  /** Like {@link #run}, for a task that Akka has submitted. */
   void runActor(Runnable task) {
     runOrQueue(byActor.get(task), task);
   }
@@ -160,7 +161,7 @@ public final class FairScheduler {
     Account account = known == null ? null : known.get();
     if (account == null) {
       account = new Account(owner);
-      byOwner.remove(owner); // the key must be the instance that the account retains
+      byOwner.remove(owner); // the weak key must be the account's own owner instance
       byOwner.put(owner, new WeakReference<>(account));
     }
     return account;
@@ -169,7 +170,7 @@ public final class FairScheduler {
   private void runOrQueue(Account account, Runnable task) {
     long now = nanoTime.getAsLong();
     if (backlog.isEmpty()) {
-      allowed += now - endedAt; // idle time restores everyone's credit
+      allowed += now - endedAt; // idle time restores all owners' credit
     }
     if (account == null || (!account.isBacklogged && account.used < allowed)) {
       haveOthersRun = true;
@@ -182,8 +183,9 @@ public final class FairScheduler {
   }
 
   /**
-   * A saturated event loop reaches a planned turn only rarely, so a stream of new owners, who all
-   * have credit, would starve the backlog.
+   * Runs queued tasks immediately if other tasks have gotten too far ahead. A saturated event loop
+   * rarely reaches a scheduled turn, so without this, a stream of new owners, which all have
+   * credit, would starve the backlog.
    */
   private void catchUp(long taskNanos) {
     owed = backlog.isEmpty() ? 0 : Math.min(CHARGE_MAX, owed + taskNanos);

@@ -173,7 +173,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       if (events > 0 || hasTasks()) {
         return events;
       }
-      budget.slept(); // even after a failed poll, or one client pause would exhaust the budget
+      budget.slept(); // also after a failed poll, or one client pause would drain the budget
       return super.runIo();
     }
 
@@ -194,7 +194,8 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
 
     /**
-     * Overridden for busy-polling, because Netty transports do not sleep while a loop has tasks.
+     * Reports pending tasks while busy-polling, because Netty transports do not sleep while a loop
+     * has tasks.
      */
     @Override
     protected boolean hasTasks() {

@@ -3,8 +3,8 @@ package io.herald.broker.loop;
 /**
  * Decides whether an idle event loop busy-polls its sockets or sleeps. A local client often sends
  * its next command in less time than a thread takes to sleep and wake up. A loop therefore keeps
- * polling while its average poll is shorter than that; otherwise it tries polling again only after
- * many sleeps. Times are in nanoseconds. Not thread-safe.
+ * polling while its average poll takes less time than a sleep and wakeup. Otherwise, it tries
+ * polling again only after many sleeps. Times are in nanoseconds. Not thread-safe.
  */
 final class PollBudget {
   /** A poll fails if it finds nothing within this time. */

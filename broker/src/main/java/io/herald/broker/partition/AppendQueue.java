@@ -31,10 +31,10 @@ import java.util.function.Predicate;
  * Queues appends while a batch is being written. All waiting appends form the next batch. An append
  * is never split, so an MPUB is stored atomically. An append with a known deduplication key is not
  * written, but is acknowledged only when it reaches the head of the queue, because until then the
- * first message with that key may still be in progress.
+ * first message with that key may not be stored yet.
  *
- * <p>A partition stores one batch per round trip, so on a long link, batches grow with a {@link
- * SendWindow}.
+ * <p>A partition stores one batch per round trip, so on a high-latency link, a {@link SendWindow}
+ * lets batches grow.
  */
 final class AppendQueue {
   /** The disk space to allow for a batch's metadata, and for new files. */
@@ -122,8 +122,8 @@ final class AppendQueue {
   }
 
   /**
-   * Replaces the known keys. Keys with a future timestamp from an incorrect clock are aged from
-   * startup.
+   * Replaces the known deduplication keys with the stored ones. If an incorrect clock gave a key a
+   * future timestamp, its age is counted from startup.
    */
   void recovered(KeyLog stored, long nowMillis) {
     earliestMillis = Math.min(earliestMillis, nowMillis);
@@ -189,7 +189,7 @@ final class AppendQueue {
   }
 
   /**
-   * Rejects all appends and returns their message count. Waiting appends are not stored; for those
+   * Fails all appends and returns their message count. Waiting appends are rejected; for those
    * being written, the outcome is unknown.
    */
   long reject(String reason) {
@@ -242,7 +242,10 @@ final class AppendQueue {
     waiting.clear();
   }
 
-  /** The appends that form one event, and their duplicates. All have the same audience. */
+  /**
+   * The appends that form one event, and their duplicates. All have the same audience: either all
+   * channels or one particular channel.
+   */
   private static final class Batch {
     private final List<Append> appends = new ArrayList<>();
     private final BatchMetadata.Publishers.Builder publishers =
@@ -257,7 +260,7 @@ final class AppendQueue {
     /** The position of the first message with each key; null if there are no keys. */
     private Map<DedupKey, Integer> keys;
 
-    private List<BatchMetadata.DedupKeys.Entry> entries = List.of(); // offsets start at 0
+    private List<BatchMetadata.DedupKeys.Entry> entries = List.of(); // batch-relative offsets
     private List<Append> duplicates = List.of();
 
     boolean isEmpty() {
@@ -268,13 +271,20 @@ final class AppendQueue {
       return keys != null;
     }
 
-    /** A character of a header takes up to three bytes, and each append names its publisher. */
+    /**
+     * An upper bound for an append's encoded size. Each header character takes up to three bytes,
+     * and each append also stores its publisher.
+     */
     private static long encodedBytesMax(Append append) {
       long headerBytes = append.metadata().headers().sizeBytes();
       return append.frames().length + 3 * headerBytes + AppendSender.APPEND_BYTES;
     }
 
-    /** A grown batch is closer to the store's limit for a write, so its size is not an estimate. */
+    /**
+     * Whether an append can join this batch. Up to {@code bytesMax}, an estimated size is good
+     * enough. A larger batch is closer to the store's write limit, so it is checked with an upper
+     * bound.
+     */
     boolean takes(Append append, int bytesMax, long grownBytes) {
       boolean fits =
           bytes + headers.sizeBytes() + append.sizeBytes() <= bytesMax
@@ -282,7 +292,7 @@ final class AppendQueue {
       return appends.isEmpty()
           || (fits
               && append.metadata().audience().equals(audience)
-              && append.metadata().messageKeys().isEmpty()); // they may repeat those in this batch
+              && append.metadata().messageKeys().isEmpty()); // may repeat this batch's keys
     }
 
     /**

@@ -18,15 +18,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out the steps of {@link UnusedChannel}. A consumer may subscribe to a single partition,
- * so any partition may unmark a channel, but the topic marks or deletes it only if all report it.
+ * Carries out the steps that {@link UnusedChannel} decides on. A consumer may subscribe to a single
+ * partition, so any partition can mark a channel as in use again. The topic marks a channel as
+ * unused, or deletes it, only if all partitions agree.
  *
- * @param topic sends a request to the topic. If it is lost, the next check repeats it
+ * @param topic sends a request to the topic. If the request is lost, the next check repeats it
  */
 record ChannelExpiry(PartitionId id, TopicStats stats, Consumer<TopicRequest> topic) {
   private static final Logger LOG = LoggerFactory.getLogger(ChannelExpiry.class);
 
-  /** Returns whether this partition agrees to mark the channel, or to delete it if it is marked. */
+  /** Whether this partition agrees to mark the channel as unused or, if it is marked, delete it. */
   boolean check(ChannelName name, ChannelSettings settings, UnusedChannel unused, long nowMillis) {
     ChannelStats seen = stats.channel(name);
     UnusedChannel.Step step =

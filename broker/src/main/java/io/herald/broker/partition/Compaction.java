@@ -44,7 +44,7 @@ import java.util.stream.Collectors;
  * </pre>
  *
  * <p>Each attempt writes to a new persistence ID, which it first records in the manifest. Late
- * writes or deletions by a former owner therefore cannot affect it, and the data of an interrupted
+ * writes or deletions by a former leader therefore cannot affect it, and the data of an interrupted
  * attempt is found and deleted. The new segment takes effect only with the manifest event that
  * follows.
  */
@@ -84,7 +84,7 @@ final class Compaction {
     }
   }
 
-  /** Whether the last run ended before its plan did. */
+  /** Whether the last run stopped with compaction steps left in its plan. */
   boolean isIncomplete() {
     return isIncomplete;
   }
@@ -130,7 +130,8 @@ final class Compaction {
                 next(needed);
               });
       case REWRITE -> {
-        // Seeks into the segment are rejected from now on, but one may have just happened.
+        // Reject seeks into the segment from now on. A seek may have just happened, so query
+        // the needed messages again.
         log.cleaner().blockBelow(segment.endOffset());
         when(channels.needed(), again -> copy(segment, again));
       }
@@ -283,8 +284,7 @@ final class Compaction {
   private void replace(Segment old, long number, SegmentState state, long count) {
     if (log.manifest().segments().stream().noneMatch(each -> each.number() == old.number())
         || log.cleaner().isBeingDeleted(old)) {
-      end(); // its last messages have since been finished; the next housekeeping run deletes the
-      // copy
+      end(); // the original is already being deleted; housekeeping deletes the copy
       return;
     }
     SegmentsCarriedOver event =

@@ -61,8 +61,8 @@ final class DedupMemory {
       return false;
     }
     // Idle partitions keep more than their share until their next housekeeping run. In the
-    // meantime, the share is halved as the excess grows; otherwise new partitions would add to it
-    // without bound.
+    // meantime, the share is halved repeatedly as the excess grows; otherwise, new partitions
+    // would increase the excess without bound.
     long halvings = Math.min(Integer.SIZE, 4 * excess / budget.bytesMax());
     long share = (budget.bytesMax() / Math.max(1, USERS.get().get()) / KEY_BYTES) >> halvings;
     long kept = Math.max(Math.max(KEYS_MIN, share), window.size() - excess / KEY_BYTES - 1);
@@ -83,7 +83,7 @@ final class DedupMemory {
     return true;
   }
 
-  /** Counts the keys without evicting any. */
+  /** Charges the keys to the budget without evicting any. */
   void recount(long storedKeys) {
     count((long) window.size() * WINDOW_BYTES + storedKeys * STORED_BYTES);
   }

@@ -19,10 +19,10 @@ final class HeldMessages {
   private final PartitionLog log;
   private final Runnable released;
   private long from = NOT_HELD;
-  private boolean isReleaseWritten; // by the latest write, although messages are still held
+  private boolean isReleaseWritten; // the release is written, but not yet applied in memory
   private int pendingHolds;
 
-  /** Runs {@code released} whenever messages are no longer held. */
+  /** Creates an instance that runs {@code released} whenever messages are released to channels. */
   HeldMessages(PartitionLog log, Runnable released) {
     this.log = log;
     this.released = released;
@@ -44,7 +44,7 @@ final class HeldMessages {
     return isHolding() ? from : log.tail();
   }
 
-  /** Holds all further messages. */
+  /** Withholds all further messages from the channels. */
   void hold() {
     if (!isHolding() || isReleaseWritten) {
       from = releasedTo();
@@ -53,12 +53,17 @@ final class HeldMessages {
     }
   }
 
-  /** Whether a hold is not stored yet. New messages must wait, or a crash would release them. */
+  /**
+   * Whether the effect of {@link #hold} is not stored yet. New messages must wait until it is, or a
+   * crash would release them to the channels.
+   */
   boolean isPending() {
     return pendingHolds > 0;
   }
 
-  /** Releases all messages, and holds no further ones. No {@link #persist} may be in progress. */
+  /**
+   * Releases all messages, and stops withholding new ones. No {@link #persist} may be in progress.
+   */
   void release() {
     if (isReleaseWritten) {
       isReleaseWritten = false;
@@ -93,7 +98,7 @@ final class HeldMessages {
     return count;
   }
 
-  /** Releases the messages that are held now; completes when that is stored. */
+  /** Releases the messages that are currently withheld; completes when that is stored. */
   CompletableFuture<StatusReply<Done>> flush() {
     CompletableFuture<StatusReply<Done>> stored = new CompletableFuture<>();
     if (isHolding()) {
@@ -110,7 +115,10 @@ final class HeldMessages {
     released.run();
   }
 
-  /** A retry may follow newer writes, so it rereads the state. */
+  /**
+   * Stores where the withheld messages start. A retry may come after newer writes, so it stores the
+   * current state rather than the original event.
+   */
   private void store(Runnable stored) {
     isReleaseWritten = false;
     ManifestEvent event =

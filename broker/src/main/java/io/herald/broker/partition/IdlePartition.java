@@ -8,11 +8,12 @@ import io.herald.config.StoreSettings;
  * What remains in memory of a passivated partition, besides its statistics. It is valid until the
  * partition starts again or this node resigns, because nothing else changes a partition.
  *
- * @param dueMillis when it next has work, in epoch milliseconds; Long.MAX_VALUE = never
- * @param clockSteps {@link NodeClock#steps} when that time was computed
- * @param settings those in effect at that moment
- * @param canFreeSpace whether it would react to {@link DiskPressure}
- * @param channelsStartedMillis since when consumers could have returned; see {@link UnusedChannel}
+ * @param dueMillis when the partition next has work, in epoch milliseconds; Long.MAX_VALUE = never
+ * @param clockSteps the value of {@link NodeClock#steps} when {@code dueMillis} was computed
+ * @param settings the settings in effect at that moment
+ * @param canFreeSpace whether the partition could free space under {@link DiskPressure}
+ * @param channelsStartedMillis since when the channels have been available for consumers to
+ *     reconnect; see {@link UnusedChannel}
  */
 record IdlePartition(
     long incarnation,
@@ -40,8 +41,8 @@ record IdlePartition(
   record Sweeps(long nextMillis, int archiveId, long readTo) {}
 
   /**
-   * Whether it must start. A clock step or a change of retention invalidates due times, and another
-   * archive needs a sweep.
+   * Whether the partition must be started again. A clock step or a change of retention settings
+   * invalidates the due time, and a switch to another archive requires a sweep.
    */
   boolean isDue(long nowMillis, int steps, StoreSettings now, int archiveId, boolean needsSpace) {
     return nowMillis >= dueMillis

@@ -17,12 +17,12 @@ public interface KnownChannels {
    */
   CompletionStage<Listing> of(TopicName topic);
 
-  /** Like {@link #of}, for a topic that was created with an incomplete listing. */
+  /** Like {@link #of}, for a topic that was created after an incomplete lookup. */
   default CompletionStage<Listing> retry(TopicName topic) {
     return of(topic);
   }
 
-  /** How long a topic retries after it has started. */
+  /** How long after its start a topic keeps retrying an incomplete lookup. */
   default Duration retryTimeout() {
     return Duration.ZERO;
   }

@@ -27,9 +27,9 @@ import java.util.stream.Collectors;
  * Deletes the segments of a {@link PartitionLog} that {@link SegmentPlanner} has chosen. Part of
  * the actor {@link TopicPartition}.
  *
- * <p>A segment leaves the manifest's list before its data is purged. A listed segment without data
- * is therefore a fault, also after a crash; see {@link SegmentAuditor}. The exception is a full
- * disk on which that write fails, because only the purge can make room for it.
+ * <p>A segment is removed from the manifest before its data is purged. A listed segment without
+ * data is therefore always a fault, even after a crash; see {@link SegmentAuditor}. The exception
+ * is a full disk: if the manifest write fails there, the data is purged first to make room for it.
  *
  * <p>If the topic is full, unfinished messages are dropped in three steps, each of which resumes
  * after a restart. First, the manifest records the cutoff offset, so that no channel can seek below
@@ -50,9 +50,9 @@ final class LogCleaner {
   private final PartitionId id;
   private final KeptState<ManifestEvent, ManifestState> manifest;
   private final PartitionLog log;
-  private final Set<Long> unlisting = new HashSet<>(); // until the manifest has dropped them
+  private final Set<Long> unlisting = new HashSet<>(); // being removed from the manifest
   private final Set<Long> purging = new HashSet<>(); // segments being deleted
-  private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // of those, the ones not started
+  private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // purges not yet started
   private int deletions; // calls of delete whose purges have not been queued yet
   private long droppingTo;
   private long blockedBelow; // segments below this offset are being replaced
@@ -111,8 +111,8 @@ final class LogCleaner {
   /**
    * Deletes finished segments, and those that have been replaced.
    *
-   * @param segments the listed ones must be the oldest of the partition
-   * @param deleted receives their size, or 0 after a failure
+   * @param segments those that are still in the manifest must be the partition's oldest
+   * @param deleted receives their size in bytes, or 0 after a failure
    */
   void delete(List<Segment> segments, LongConsumer deleted) {
     if (segments.isEmpty() && obsolete().isEmpty()) {
@@ -137,7 +137,7 @@ final class LogCleaner {
           if (failure == null || isDiskFull()) {
             purgeAll(purgeable.join(), SegmentPlanner.bytes(segments), deleted);
           } else {
-            deleted.accept(0); // the next plan has the obsolete segments again
+            deleted.accept(0); // the next plan will include these segments again
           }
         });
   }
@@ -151,7 +151,10 @@ final class LogCleaner {
     return manifest.state().replaced().stream().filter(each -> !each.isOpen()).toList();
   }
 
-  /** Retries until it is stored. On a full disk, that may need the space of these segments. */
+  /**
+   * Removes segments from the manifest, and retries until that is stored. On a full disk, the write
+   * may need the space of these segments, so they are purged first.
+   */
   private void unlist(List<Segment> listed, CompletableFuture<List<Segment>> purgeable) {
     long from = listed.get(0).baseOffset();
     long to = listed.get(listed.size() - 1).endOffset();
@@ -267,7 +270,10 @@ final class LogCleaner {
                 failure == null ? next : () -> purgeAgain(persistenceIds, purged, failure)));
   }
 
-  /** Cassandra does not fence a purge, and the next leader may still need the data. */
+  /**
+   * Purges a log after checking that this node is still the leader. Cassandra does not fence a
+   * purge, and the next leader may still need the data.
+   */
   CompletableFuture<Done> purge(String persistenceId) {
     LeadershipLostException.check(log.ownership);
     return shared.purge().purge(persistenceId).toCompletableFuture();

@@ -26,10 +26,11 @@ import java.util.List;
 import org.slf4j.event.Level;
 
 /**
- * Recovers a segment of a partition's log, and stores its messages if the store has no {@link
- * io.herald.persistence.journal.EventWriter}, with one event per batch. The partition sends one
- * {@link Write} at a time, so this actor never stashes messages. Its state consists of a few
- * numbers and an index. Snapshots keep recovery short, regardless of the size of the segment.
+ * Recovers a segment of a partition's log. If the store has no {@link
+ * io.herald.persistence.journal.EventWriter}, this actor also stores the segment's messages, as one
+ * event per batch. The partition sends one {@link Write} at a time, so this actor never stashes
+ * messages. Its state consists of a few numbers and an index. Snapshots keep recovery short,
+ * regardless of the size of the segment.
  *
  * <p>After a failure it reports once and waits to be stopped; its parent starts a new one. {@link
  * io.herald.broker.keeper.EventKeeper} explains why a restart in place is not safe.

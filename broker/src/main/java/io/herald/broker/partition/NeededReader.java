@@ -20,8 +20,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
- * One pass over the messages of a segment that channels still need. It holds only one chunk of them
- * at a time. Calls must not overlap; they fail if a needed message cannot be read.
+ * Makes one pass over the messages of a segment that channels still need, with only one chunk in
+ * memory at a time. Calls must not overlap; they fail if a needed message cannot be read.
  */
 final class NeededReader {
   private static final int CHUNK_BYTES = 256 << 10;
@@ -69,7 +69,7 @@ final class NeededReader {
     return read(false).thenApply(done -> new Usage(needed.readCount(), bytes, largestBytes));
   }
 
-  /** The next messages, which the caller removes; empty at the end. */
+  /** Reads the next messages into a queue that the caller must drain; empty at the end. */
   CompletionStage<Queue<MessageBatch>> nextChunk() {
     chunkBytes = 0;
     return read(true).thenApply(done -> chunk);
@@ -85,8 +85,8 @@ final class NeededReader {
     return scan.thenAccept(
         isAtEnd -> {
           next = isAtEnd ? end : next;
-          // Other replicas may have the messages that are unreadable here, and would lose them with
-          // the segment.
+          // Other replicas may still have the messages that are unreadable here. Deleting
+          // the segment would destroy those copies too.
           if (isAtEnd && unseen != 0) {
             throw new CompletionException(new IOException("needed messages cannot be read"));
           }
@@ -122,7 +122,8 @@ final class NeededReader {
   }
 
   /**
-   * Measures the frames in {@code [from, to)}; all the header bytes may belong to a single frame.
+   * Adds the frames in {@code [from, to)} to the size statistics. For the largest size, assumes
+   * that all the header bytes belong to a single frame.
    */
   private void account(byte[] frames, int from, int to, int headerBytes) {
     bytes += to - from + headerBytes;

@@ -24,22 +24,23 @@ import java.util.function.BooleanSupplier;
  * Compares a partition's manifest with the archive, for sweeps, {@code herald verify} and {@code
  * herald topic skip-lost}. Part of the actor {@link TopicPartition}.
  *
- * <p>An audit lists the objects, and then reads the suspects: those that are not listed, or that
- * have failed a read. Only a read decides that an object is bad. An archive may hold terabytes, so
- * the other objects are read only for as long as a caller waits, and the next audit continues from
- * there. One audit runs at a time, and the callers that arrive meanwhile share the next one.
+ * <p>An audit lists the archived objects, and then reads the suspects: objects that are missing
+ * from the listing or have failed a read. An object is declared bad only after a read. An archive
+ * may contain terabytes, so the other objects are read only while a caller is waiting, and the next
+ * audit continues from there. One audit runs at a time, and callers that arrive meanwhile share the
+ * next audit.
  */
 final class ObjectAuditor {
   private static final int SUSPECT_READS_MAX = 4;
 
-  /** Fewer than there are threads for checks, so that evictions continue. */
+  /** Lower than the number of verification threads, so that evictions can still verify objects. */
   private static final int OTHER_READS_MAX = 2;
 
   private final PartitionLog log;
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private Run run; // null while idle
-  long readTo; // the offset up to which earlier audits have read the other objects
+  long readTo; // earlier audits have read the non-suspect objects up to this offset
 
   ObjectAuditor(PartitionLog log, ObjectChecker checker) {
     this.log = log;
@@ -57,11 +58,11 @@ final class ObjectAuditor {
   }
 
   /**
-   * Waits for an audit that begins after this call, because a running one may have listed or read
-   * the objects before they changed. When the time is up, completes with the findings so far of the
-   * one that is running.
+   * Waits for an audit that begins after this call, because a running audit may have listed or read
+   * the objects before they changed. When the time limit expires, completes with the partial
+   * findings of the running audit.
    *
-   * @param readsAll whether to read other objects than the suspects
+   * @param readsAll whether to also read the objects that are not suspects
    */
   CompletionStage<ArchiveAudit> audit(Duration limit, boolean readsAll, Cancellation cancellation) {
     int objects = (int) log.manifest().segments().stream().filter(Segment::hasObject).count();
@@ -70,7 +71,7 @@ final class ObjectAuditor {
       return CompletableFuture.completedStage(ArchiveAudit.failed(objects, error));
     }
     CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
-    // The last reads need some time to complete.
+    // Stop starting reads early, so that the last reads can complete within the limit.
     long readsUntil =
         readsAll ? NodeClock.monotonicMillis() + limit.toMillis() * 3 / 4 : Long.MIN_VALUE;
     Runnable join =
@@ -84,7 +85,7 @@ final class ObjectAuditor {
     if (run == null) {
       join.run();
     } else {
-      var unused = run.result.thenRun(join); // it completes in the actor
+      var unused = run.result.thenRun(join); // runs on the actor's thread
     }
     Runnable late =
         () -> {
@@ -100,7 +101,7 @@ final class ObjectAuditor {
   private final class Run {
     private final CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
 
-    /** Taken before the listing, which must therefore have all of them. */
+    /** The archived segments, captured before the listing so that it must include all of them. */
     private final List<Segment> expected =
         log.manifest().segments().stream().filter(Segment::hasObject).toList();
 
@@ -109,7 +110,7 @@ final class ObjectAuditor {
     private final List<BadObject> bad = new ArrayList<>();
     private final Set<Integer> archiveIds = new HashSet<>();
     private Map<String, Long> listed; // null until the listing is complete
-    private final List<BooleanSupplier> callers = new ArrayList<>(); // true while one wants reads
+    private final List<BooleanSupplier> callers = new ArrayList<>(); // true = keep reading
     private int reading;
     private int readingSuspects;
     private int read;

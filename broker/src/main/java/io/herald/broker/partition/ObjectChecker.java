@@ -16,21 +16,21 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * Checks a partition's objects, and has the segment of a bad one uploaded again or reports it as
- * lost. Part of the actor {@link TopicPartition}.
+ * Verifies a partition's archived objects. If an object is bad, its segment is either uploaded
+ * again or reported as lost. Part of the actor {@link TopicPartition}.
  *
- * <p>The local copy is deleted only right after the object was verified, and the object is
- * forgotten only right after the local copy was. A segment is locked for either step, because the
- * two together would leave no copy.
+ * <p>A local copy is deleted only right after the object was verified, and an object is removed
+ * from the manifest only right after the local copy was verified. Both steps lock the segment,
+ * because running them concurrently would leave no copy.
  */
 final class ObjectChecker {
-  /** An archive that corrupts every upload must not be sent the same segment without a pause. */
+  /** Repairs of a segment before backing off, in case the archive corrupts every upload. */
   private static final int REPAIRS_MAX = 3;
 
   private final PartitionLog log;
   private final NodeArchive archive;
   private final Map<Long, List<Runnable>> locked = new HashMap<>(); // waiting repairs, by segment
-  private final Map<Long, Integer> repairs = new HashMap<>(); // since the last intact object
+  private final Map<Long, Integer> repairs = new HashMap<>(); // counts since the last intact object
   private final NavigableMap<Long, BadObject> lost = new TreeMap<>(); // by first offset
   private final Runnable sweepSoon;
   private boolean isRechecking;
@@ -42,7 +42,7 @@ final class ObjectChecker {
     EVICT,
     /** The segment is not archived anymore, or the check was not possible. */
     KEEP,
-    /** Another attempt would probably fail too, so it should wait. */
+    /** The object is bad and an immediate retry would probably fail too, so back off. */
     DAMAGED
   }
 
@@ -62,7 +62,7 @@ final class ObjectChecker {
     log.when(
         archive.verify(log.id, segment),
         (done, failure) -> {
-          // A failed write of the manifest may yet unarchive the segment.
+          // A manifest write with an unknown outcome may still unarchive the segment.
           if (failure == null
               && current(segment) != null
               && !log.manifest.isInDoubt()
@@ -97,7 +97,7 @@ final class ObjectChecker {
     locked.remove(segment.number()).forEach(Runnable::run);
   }
 
-  /** The latest entry of a segment if it still needs the same object; otherwise null. */
+  /** The segment's latest manifest entry, or null if the segment no longer needs this object. */
   Segment current(Segment segment) {
     Segment current = log.current(segment);
     return current != null
@@ -109,10 +109,11 @@ final class ObjectChecker {
   }
 
   /**
-   * Handles a bad object. If the local copy is intact, the segment becomes unarchived. That copy
-   * may be gone although the manifest does not say so, and then the object must not be forgotten.
+   * Handles a bad object. If the local copy is intact, the segment is marked as unarchived. The
+   * local copy may be missing even though the manifest lists it, in which case the manifest must
+   * keep its reference to the object.
    *
-   * @param next receives nothing if the object is not needed anymore
+   * @param next receives the bad object, or empty if the object is no longer needed
    */
   void repair(Segment segment, Throwable failure, Consumer<Optional<BadObject>> next) {
     Segment current = current(segment);
@@ -174,7 +175,7 @@ final class ObjectChecker {
     lost.remove(segment.baseOffset());
   }
 
-  /** Checks the first lost object again. If it is back, the others may be too. */
+  /** Rechecks the first lost object. If it is readable again, requests a sweep for the others. */
   void housekeep() {
     report();
     if (lost.isEmpty() || isRechecking) {

@@ -18,18 +18,18 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Keeps a partition's objects in line with its manifest: it deletes those that the manifest does
- * not refer to, looks for missing ones, and copies those of another owner. Part of the actor {@link
- * TopicPartition}. The list of obsolete objects is not stored, because a sweep finds them again.
+ * Keeps a partition's archived objects consistent with its manifest: deletes unreferenced objects,
+ * looks for missing objects, and copies objects that have another owner. Part of the actor {@link
+ * TopicPartition}. The list of obsolete objects is not persisted, because a sweep finds them again.
  *
- * <p>A sweep lists the objects, then writes to the manifest, and only then compares. If the write
- * succeeds, this actor was the manifest's only writer after the listing. Each listed object was
- * therefore uploaded by this actor, which knows its uploads in progress, or by a predecessor, which
- * can no longer record it. A former leader's write fails, so it deletes nothing. No clock is
- * involved.
+ * <p>A sweep lists the objects, then writes to the manifest as a fence, and only then compares the
+ * two. If the write succeeds, this actor was the manifest's only writer after the listing. Each
+ * listed object was therefore uploaded either by this actor, which knows its uploads in progress,
+ * or by an earlier leader, which can no longer record the upload. If a former leader sweeps, its
+ * write fails and it deletes nothing. No clock is involved.
  */
 final class ObjectCleaner {
-  /** Also finds the objects that a former leader has uploaded late. */
+  /** Periodic sweeps also find the objects that a former leader has uploaded late. */
   private static final Duration SWEEP_INTERVAL = Duration.ofHours(6);
 
   final ObjectChecker checker;
@@ -45,7 +45,8 @@ final class ObjectCleaner {
   private boolean isSweeping;
 
   /**
-   * Creates a cleaner; {@code uploading} is a live view of the attempts that may yet be recorded.
+   * Creates a cleaner; {@code uploading} is a live view of the IDs of the upload attempts that may
+   * still be recorded in the manifest.
    */
   ObjectCleaner(PartitionLog log, Collection<Long> uploading) {
     this.log = log;
@@ -110,8 +111,8 @@ final class ObjectCleaner {
     isDeleting = true;
     List<String> batch = List.copyOf(obsolete);
     obsolete.clear();
-    // With --durability=process, a power loss could otherwise bring back a segment without its
-    // object.
+    // Sync the manifest first. With --durability=process, a power loss could otherwise
+    // bring back a segment whose object has been deleted.
     log.when(
         log.shared
             .eventWriter()
@@ -161,9 +162,11 @@ final class ObjectCleaner {
     Set<String> orphans = new HashSet<>(audit.listed().keySet());
     orphans.removeIf(key -> !archive.isOwn(log.id, key));
     orphans.removeIf(key -> copier.isWriting(ObjectKeys.attempt(key)));
-    // These are the only copies of messages that a recovery has lost, so they stay with the topic.
+    // Objects in a restore's offset gap are the only copies of the messages that the
+    // recovery lost, so they are retained for as long as the topic exists.
     orphans.removeIf(key -> log.restores().gaps().contains(ObjectKeys.baseOffset(key)));
-    // No predecessor has sealed these. They come from a recovery that this node has not heard of.
+    // No earlier leader has sealed a segment at or after the open one. Such objects come
+    // from a recovery that this node does not know about.
     Segment open = log.manifest().openSegment();
     orphans.removeIf(key -> open != null && ObjectKeys.baseOffset(key) >= open.baseOffset());
     orphans.removeIf(key -> uploading.contains(ObjectKeys.attempt(key)));
@@ -178,9 +181,10 @@ final class ObjectCleaner {
   }
 
   /**
-   * An orphan may be the last copy of its segment, for example after the node has used another
-   * archive for a while, or the manifest has lost a record. It is deleted only after the recorded
-   * object, or else the local copy, has been read.
+   * Handles the next orphan (an unreferenced object). An orphan may be the last copy of its
+   * segment, for example after the node has used another archive for a while, or the manifest has
+   * lost a record. It is therefore deleted only after the segment's recorded object, or else its
+   * local copy, has been verified.
    */
   private void resolveNext(Queue<String> orphans, ArchiveAudit audit) {
     while (!orphans.isEmpty() && log.tiering().isRunning()) {
@@ -243,7 +247,7 @@ final class ObjectCleaner {
     }
   }
 
-  /** Makes an orphan the object of its segment, unless it is bad too. */
+  /** Records an orphan as its segment's object, unless the orphan also failed verification. */
   private void adopt(Segment segment, ArchivedCopy orphan, Throwable failure, Runnable next) {
     Segment current = checker.current(segment);
     if (failure != null && !NodeArchive.isLost(failure)) {
@@ -254,7 +258,7 @@ final class ObjectCleaner {
       var event =
           new SegmentArchived(
               current.number(), current.baseOffset(), current.archived().movedTo(orphan));
-      sweepSoon(); // for the bad object
+      sweepSoon(); // to delete the bad object
       log.persist(List.of(event), next, () -> ended(false));
     }
   }

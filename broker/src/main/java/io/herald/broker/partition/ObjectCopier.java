@@ -8,16 +8,16 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Gives a restored or copied partition its own copies of the objects that it has no local segments
- * for, because their owner deletes them when its own retention ends. It starts with the oldest,
- * which the owner deletes first. Part of the actor {@link TopicPartition}.
+ * Copies the archived objects that a restored or copied partition shares with their original owner
+ * and has no local segments for. The owner deletes these objects when its own retention ends,
+ * oldest first, so they are copied in that order. Part of the actor {@link TopicPartition}.
  */
 final class ObjectCopier {
   private final PartitionLog log;
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private final Runnable sweepSoon;
-  private Long writing; // the attempt of the copy in progress, until it is recorded; null = none
+  private Long writing; // attempt ID of the copy that is not yet recorded, or null
   private long pendingBytes; // this partition's share of the node's statistic
 
   /** Creates a copier; {@code sweepSoon} runs when a copy may have become an orphan. */
@@ -87,7 +87,7 @@ final class ObjectCopier {
     log.persist(List.of(event), () -> ended(true, true), () -> ended(false, false));
   }
 
-  /** Without {@code continues}, the next housekeeping run retries. */
+  /** Ends a copy. If {@code continues} is false, the next copy waits for housekeeping. */
   private void ended(boolean isRecorded, boolean continues) {
     writing = null;
     if (!isRecorded) {

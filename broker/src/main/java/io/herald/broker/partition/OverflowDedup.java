@@ -19,8 +19,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Deduplicates across a normal partition and the overflow, because a retry may be within the
- * publish limit although the first attempt was not, or the reverse. Every attempt goes to the
+ * Deduplicates across a normal partition and the overflow partition, because a retry may be within
+ * the publish limit although the first attempt was not, or the reverse. Every attempt goes to the
  * normal partition that its key selects, which handles one attempt per key at a time:
  *
  * <pre>
@@ -29,27 +29,27 @@ import java.util.Optional;
  *   OVERFLOW     forwards it                                  stores it
  * </pre>
  *
- * <p>After a failover of the normal partition, an attempt that the former leader has forwarded may
- * arrive after the new leader's query. The overflow therefore rejects the messages of a leader once
- * it has heard from a later one.
+ * <p>After a failover of the normal partition, an attempt that the former leader forwarded may
+ * arrive after the new leader's query. The overflow therefore remembers each partition's latest
+ * epoch, and rejects messages from earlier epochs.
  *
- * <p>That memory is lost if the overflow fails over too. Each side therefore proves with a write
- * that it is still the leader whenever its counterpart is a new one. A former leader of one
- * partition can then not deal with the new leader of the other, while its successor deals with the
- * former one: each proof would have to come after the other.
+ * <p>These epochs are lost if the overflow fails over too. Whenever the other side has a new
+ * leader, each side therefore proves with a write that it is still the leader itself. This rules
+ * out the case where each partition's former leader talks to the other partition's new leader,
+ * because each of the two proofs would have to come after the other.
  *
- * <p>Each partition stores only the keys of the messages in it, so nothing more has to be
- * recovered. The publishers hold the memory for the appends until they have a reply. Not
- * thread-safe.
+ * <p>Each partition stores only the keys of the messages that it contains, so no additional state
+ * has to be recovered. The memory for an append stays charged to its publisher until the reply
+ * arrives. Not thread-safe.
  */
 final class OverflowDedup {
   /** How long an append waits for either partition; shorter than append-deadline. */
   static final long WAIT_MILLIS_MAX = 8000;
 
-  /** The content of a query, because an append cannot be empty. It is never stored. */
+  /** A dummy message for key queries, which are appends and cannot be empty. Never stored. */
   private static final byte[] PLACEHOLDER = placeholder();
 
-  /** The partition that this runs in. */
+  /** The partition that this deduplicator belongs to. */
   interface Partition {
     boolean isOverflow();
 
@@ -67,17 +67,18 @@ final class OverflowDedup {
     ActorRef<PartitionProtocol.Command> overflow();
 
     /**
-     * Why it is pointless to wait for {@link #overflow}; empty if it is or may become available.
+     * The reason why {@link #overflow} will not become available; empty if it is or may become
+     * available.
      */
     Optional<String> overflowProblem();
 
     /**
-     * Runs {@code proved} if this is still the leader after the call, and otherwise at most {@code
-     * failed}.
+     * Runs {@code proved} once a write confirms that this node was still the leader after this
+     * call. Otherwise runs {@code failed}, or neither callback.
      */
     void proveLeadership(Runnable proved, Runnable failed);
 
-    /** Arranges a call of {@link OverflowDedup#proceed}. */
+    /** Schedules a call of {@link OverflowDedup#proceed}. */
     void retrySoon();
 
     long monotonicMillis();
@@ -99,8 +100,8 @@ final class OverflowDedup {
   private static final class Attempt {
     final Append append;
     final long deadlineMillis;
-    Step step; // while a reply is expected
-    Attempt next; // with the same key
+    Step step; // set while a reply is expected
+    Attempt next; // the next attempt with the same key
 
     Attempt(Append append, long deadlineMillis) {
       this.append = append;
@@ -116,16 +117,19 @@ final class OverflowDedup {
   private final ActorRef<AppendReply> replies;
   private final Map<DedupKey, Attempt> newest = new HashMap<>();
   private final Map<Long, Attempt> sent = new LinkedHashMap<>(); // by token
-  private final Deque<Attempt> due = new ArrayDeque<>(); // each is the oldest with its key
-  private final Map<Integer, Long> epochs = new HashMap<>(); // the latest of each forwarder
+  private final Deque<Attempt> due = new ArrayDeque<>(); // the oldest attempt of each key
+  private final Map<Integer, Long> epochs = new HashMap<>(); // latest, by forwarding partition
 
-  /** By partition, the counterpart that this leader has proved its leadership for. */
+  /** By partition, the counterpart that was known at this leader's last proof of leadership. */
   private final Map<Integer, Counterpart> proved = new HashMap<>();
 
   private boolean isProving;
   private long lastToken;
 
-  /** The messages to {@code replies} must be passed to {@link #replied}. */
+  /**
+   * Creates an instance. The caller must pass everything that {@code replies} receives to {@link
+   * #replied}.
+   */
   OverflowDedup(Partition partition, ActorRef<AppendReply> replies) {
     this.partition = partition;
     this.replies = replies;
@@ -199,7 +203,10 @@ final class OverflowDedup {
     return true;
   }
 
-  /** Whether this partition has been the leader since it met the counterpart; starts the proof. */
+  /**
+   * Whether this leader has proved its leadership since it first saw the counterpart. If not,
+   * starts the proof.
+   */
   private boolean hasProved(int index, Counterpart counterpart) {
     if (counterpart.equals(proved.get(index))) {
       return true;

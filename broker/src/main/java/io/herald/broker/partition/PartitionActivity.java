@@ -26,7 +26,7 @@ public final class PartitionActivity {
   private final Map<Passivation, TopicOrPartition> running = new ConcurrentHashMap<>();
   private final Map<TopicOrPartition, IdlePartition> idle = new ConcurrentHashMap<>();
   private final Set<TopicOrPartition> withSpace = ConcurrentHashMap.newKeySet();
-  private final AtomicLong earliestDueMillis = new AtomicLong(); // saves scans; may be too early
+  private final AtomicLong earliestDueMillis = new AtomicLong(); // lower bound; avoids scans
   private volatile Conditions scanned;
 
   void started(TopicOrPartition key, Passivation partition) {
@@ -51,7 +51,7 @@ public final class PartitionActivity {
     return Optional.ofNullable(idle.remove(key));
   }
 
-  /** Forgets a partition if it is passivated, because it has left this node. */
+  /** Discards the passivated state, if any, of a partition that has left this node. */
   public void forget(TopicOrPartition key) {
     var unused = take(key);
   }
@@ -94,9 +94,11 @@ public final class PartitionActivity {
   }
 
   /**
-   * The passivated partitions that have work now. They are returned until they have started.
+   * The passivated partitions that have work to do now. Each call returns them again until they
+   * have started.
    *
-   * @param needsSpace selects those on a disk that has been low; empty if there is no such disk
+   * @param needsSpace selects the partitions on a disk that has been low on space; empty if there
+   *     is no such disk
    */
   public List<TopicOrPartition> due(
       StoreSettings settings, int archiveId, Optional<Predicate<TopicOrPartition>> needsSpace) {

@@ -31,7 +31,10 @@ final class PartitionChannel {
   /** See {@link ChannelSpec#replayedTo}. */
   final long replayedTo;
 
-  /** Whether it starts among older messages, where a deleted channel may have left its cursor. */
+  /**
+   * Whether the channel starts at an older offset, for which a deleted channel with the same name
+   * may have left a cursor behind.
+   */
   final boolean startsInHistory;
 
   /** See {@link ChannelSpec#isNew}. */
@@ -44,10 +47,10 @@ final class PartitionChannel {
 
   Phase phase = Phase.OPENING;
 
-  /** Whether the topic has deleted it. It closes once the manifest says so too. */
+  /** Whether the topic has deleted the channel. It closes once the manifest records that too. */
   boolean isDeleted;
 
-  /** Null unless it runs. */
+  /** Null unless the channel's actor is running. */
   ActorRef<ChannelProtocol.Command> actor;
 
   private int seeks;
@@ -64,7 +67,7 @@ final class PartitionChannel {
     this.startsInHistory = startsInHistory;
   }
 
-  /** Whether it accepts consumers and requests. */
+  /** Whether the channel accepts consumers and requests. */
   boolean isRunning() {
     return phase == Phase.RUNNING && !isDeleted;
   }

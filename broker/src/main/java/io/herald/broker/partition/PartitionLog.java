@@ -82,8 +82,8 @@ final class PartitionLog {
               event instanceof ManifestEvent.PublishKeysKept kept ? 4L * kept.keys().size() : 0);
 
   /**
-   * Number of deferred messages tracked individually, for the metrics of channels that receive them
-   * later.
+   * The maximum number of deferred messages that are tracked individually, for the metrics of
+   * channels that receive them later.
    */
   private static final int DEFERRALS_MAX = 32;
 
@@ -94,20 +94,20 @@ final class PartitionLog {
 
   /**
    * With the replicated store, a snapshot is taken after this many events, however small they are.
-   * Publishers wait while the next owner replays them, using code that the JIT has not compiled
-   * yet.
+   * After a failover, publishers wait while the new leader replays these events, using code that
+   * the JIT has not compiled yet.
    */
   private static final int EVENTS_PER_SNAPSHOT = 500;
 
   /**
-   * Deduplication keys make a snapshot large, so it is postponed by one event for every this many
-   * keys.
+   * Deduplication keys make a snapshot large, so the snapshot interval grows by one event for each
+   * group of this many keys.
    */
   private static final int KEYS_PER_EVENT = 8;
 
   /**
-   * Minimum time between these snapshots on a node, because writes to the Raft group wait for a
-   * snapshot's fsyncs.
+   * Minimum time between snapshots triggered by the event count, across the node, because writes to
+   * the Raft group wait for a snapshot's fsyncs.
    */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
 
@@ -135,13 +135,13 @@ final class PartitionLog {
   private final LogCleaner cleaner;
   private final Tiering tiering;
   final SegmentAuditor auditor = new SegmentAuditor(this);
-  private volatile ManifestState latest; // for readers on other threads
+  private volatile ManifestState latest; // the manifest, for readers on other threads
   private final DiskReserve reserve;
   private final EventWriter writer; // null if the store has none
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
   private SegmentPlanner.Rules rules;
-  private TopicSettings topicSettings; // with nodeSettings, the source of the rules
+  private TopicSettings topicSettings; // the rules derive from this and nodeSettings
   private StoreSettings nodeSettings;
   private long sealAtBytes;
   private long sealedBytes;
@@ -149,17 +149,17 @@ final class PartitionLog {
   private long oldestOffset; // first offset of the oldest segment
   private long droppedTo;
   private OffsetRanges lost = OffsetRanges.EMPTY;
-  private boolean isUncompressed; // the topic's setting, which the manifest repeats
+  private boolean isUncompressed; // the topic's setting, which is copied to the manifest
 
   private String segmentId; // the persistence ID of the open segment; null after a purge
-  private ActorRef<LogSegment.Write> segmentActor; // with a writer, null once it has recovered
+  private ActorRef<LogSegment.Write> segmentActor; // null after recovery if there is a writer
   private long lastSequenceNr;
   private long snapshotSequenceNr; // 0 until this run has saved a snapshot of the open segment
   private long segmentNumber; // 0 until the first segment has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private MessageBatch writing;
   private long tail;
-  private long keysFrom; // keys of earlier messages were evicted to save memory
+  private long keysFrom; // deduplication keys below this offset were evicted to save memory
   private boolean isDown = true;
 
   /** Whether the last attempt to recover the manifest or the open segment has failed. */
@@ -171,18 +171,18 @@ final class PartitionLog {
    */
   private boolean isOpenSegmentOurs;
 
-  /** Whether files of the open segment are gone. Nothing is written until that is resolved. */
+  /** Whether files of the open segment are missing. Nothing is written until that is resolved. */
   private boolean isOpenSegmentMissing;
 
   private boolean lackedFilesBeforeRecovery;
-  private boolean isResuming; // from a passivation, until the segment is recovered
+  private boolean isResuming; // true after a passivation, until the segment is recovered
   private int pendingStages;
   private int recoveryRetries;
   private boolean rollFailed;
   private boolean cachedSinceHousekeeping;
   private long writesFrom; // messages before this were written by an earlier run of the partition
-  private long latestDueMillis; // latest due time of the messages written since then
-  private final DeferredAhead deferrals; // for the same messages
+  private long latestDueMillis; // latest due time of the messages from writesFrom on
+  private final DeferredAhead deferrals; // the deferred messages from writesFrom on
   private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
@@ -301,8 +301,8 @@ final class PartitionLog {
   private void openSegment() {
     ManifestState state = manifest.state();
     if (mayHaveStaleTombstone && ((isShared && !state.exists()) || isRestoring())) {
-      // A backup during a deletion, or a repeated incarnation, can leave a tombstone beside a live
-      // partition. A recovery would then delete the topic.
+      // A backup taken during a deletion, or a reused incarnation number, can leave a
+      // tombstone next to a live partition. A recovery would then delete the topic.
       cleaner.purge(List.of(id.tombstonePersistenceId()), () -> {});
     }
     if (state.openSegment() != null) {
@@ -375,10 +375,11 @@ final class PartitionLog {
 
   /**
    * Whether the recovery that has just ended may have missed files of the open segment. Files that
-   * were put back during it count only for the next one.
+   * were put back during this recovery are only picked up by the next recovery.
    */
   boolean findsOpenSegmentMissing() {
-    // The operator who recovers a group from its last replica has accepted what that lacks.
+    // An operator who recovers a group from its last replica accepts the loss of any
+    // data that this replica lacks.
     boolean isLossAccepted = isRestoring() && ownership.recoveredMillis() > 0;
     return (lackedFilesBeforeRecovery || lacksFiles()) && !isLossAccepted;
   }
@@ -436,7 +437,8 @@ final class PartitionLog {
   }
 
   /**
-   * Stores that messages are lost. If some are in the open segment, that is sealed first.
+   * Records in the manifest that messages are lost. If some are in the open segment, that segment
+   * is sealed first.
    *
    * @return false if the open segment is busy or has grown, in which case nothing is changed
    */
@@ -477,8 +479,8 @@ final class PartitionLog {
   }
 
   /**
-   * Completes when the manifest's events so far survive a power loss. A shared store keeps the
-   * order of all changes by itself.
+   * Completes when the manifest events written so far would survive a power loss. A shared store
+   * needs no sync, because it preserves the order of all changes.
    */
   CompletableFuture<Done> synced() {
     return writer == null || isShared
@@ -522,7 +524,7 @@ final class PartitionLog {
         .keys()
         .from(keysFrom)
         .and(segmentState.keys())
-        // Another node may have raised the limit beyond what this one can store.
+        // Another node may have raised the key limit beyond what this node can store.
         .newest(
             Math.min(keyWindow.keysMax(), eventBytesMax() / BrokerSettings.DEDUP_KEY_BYTES),
             keyWindow.fromMillis(NodeClock.millis()));
@@ -534,7 +536,10 @@ final class PartitionLog {
         : writer.eventBytesMax(id.manifestPersistenceId());
   }
 
-  /** Applies the memory budget to the keys; called after they were added to the window. */
+  /**
+   * Applies the memory budget to the deduplication keys; called after keys were added to the
+   * window.
+   */
   void countKeys() {
     if (keyMemory.update(storedKeys())) {
       keysFrom = keyWindow.keptFrom(tail);
@@ -569,7 +574,7 @@ final class PartitionLog {
     return isEphemeral ? cachedFrom() : Math.max(oldestOffset, droppedTo);
   }
 
-  /** The start of the stored range in which nothing is missing or being deleted. */
+  /** The lowest offset from which the log is complete, with nothing missing or being deleted. */
   long firstKept() {
     long first = tail;
     List<Segment> all = manifest.state().segments();
@@ -616,7 +621,10 @@ final class PartitionLog {
     return restores().count(manifest.state().firstOffset(), tail);
   }
 
-  /** The total size of their bodies; overestimated by roughly the size of any headers. */
+  /**
+   * The total body size of all messages ever published; too high by roughly the size of any
+   * headers.
+   */
   long publishedBytes() {
     long frameBytes = manifest.state().everSealedBytes() + segmentState.bytes();
     return Math.max(0, frameBytes - MessageFrame.HEADER_BYTES * publishedCount());
@@ -670,8 +678,8 @@ final class PartitionLog {
   }
 
   /**
-   * Continues in the partition's actor when a stage is complete. The partition is not idle until
-   * then.
+   * Runs {@code next} in the partition's actor when the stage completes. The partition cannot be
+   * passivated until then.
    */
   <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
     pendingStages++;
@@ -690,7 +698,7 @@ final class PartitionLog {
   }
 
   /**
-   * Whether nothing is in progress, and the store has everything except {@link #writes} and {@link
+   * Whether nothing is in progress, and all state is persisted except {@link #writes} and {@link
    * #deferrals}.
    */
   boolean isQuiet() {
@@ -715,8 +723,8 @@ final class PartitionLog {
   }
 
   /**
-   * Without a writer, a new segment avoids the next long replay. One for each start would bloat the
-   * manifest.
+   * The write state to preserve during passivation. Without a writer, a long replay is avoided by
+   * starting a new segment on resumption. Doing that on every start would bloat the manifest.
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
@@ -771,7 +779,10 @@ final class PartitionLog {
     return "partition " + id + ": " + auditor.describe(manifest.state().openSegment());
   }
 
-  /** Why the store can never accept this append, or null. A large append is a separate event. */
+  /**
+   * Why this append is too large for the store, or null. A large append is written as a separate
+   * event.
+   */
   private String sizeRefusal(PartitionProtocol.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;
@@ -796,8 +807,8 @@ final class PartitionLog {
   /**
    * Stores a batch; no other write may be in progress.
    *
-   * @return the segment with the batch if it was stored synchronously; otherwise null, and {@link
-   *     SegmentWritten} or {@link SegmentWriteFailed} follows
+   * @return the segment's new state if the batch was stored synchronously; otherwise null, and
+   *     {@link SegmentWritten} or {@link SegmentWriteFailed} follows
    */
   SegmentState write(MessageBatch batch) {
     writing = batch;
@@ -840,7 +851,8 @@ final class PartitionLog {
   /**
    * Moves the tail past the batch that has been stored, and returns that batch.
    *
-   * @param isHeld whether no channel may read it yet; the cache is then left to other partitions
+   * @param isHeld whether the batch is blocked from delivery; if so, it is not cached, which leaves
+   *     the cache to other partitions
    */
   MessageBatch written(SegmentState state, boolean isHeld) {
     MessageBatch batch = writing;
@@ -907,7 +919,10 @@ final class PartitionLog {
     manifest.persist(rollEvents(), this::nextSegment, () -> rollFailed = true);
   }
 
-  /** After a loss of unknown size, offsets skip ahead, so that no message ID is issued twice. */
+  /**
+   * The events that seal the open segment and open the next. After a loss of unknown size, offsets
+   * skip ahead, so that no message ID is issued twice.
+   */
   private List<ManifestEvent> rollEvents() {
     List<ManifestEvent> events = new ArrayList<>(compressionChange());
     events.add(
@@ -956,12 +971,12 @@ final class PartitionLog {
     } else if (needsOwnSegment()) {
       roll();
     } else {
-      isDown = false; // continue with the old segment and retry with the next batch
+      isDown = false; // keep using the old segment; the next batch retries the roll
     }
   }
 
   /**
-   * The location of a message. If it is in memory, includes up to {@code aheadBytes} of the
+   * Locates a message. If it is in memory, the reply also includes up to {@code aheadBytes} of the
    * following batches.
    */
   ReadReply read(long offset, int aheadBytes) {
@@ -1077,7 +1092,7 @@ final class PartitionLog {
     List<String> listed = new ArrayList<>(cursors);
     Stream.concat(manifest.state().segments().stream(), manifest.state().replaced().stream())
         .forEach(each -> listed.add(id.segmentPersistenceId(each.number())));
-    if (isShared && writer != null && hasSiblings(topic)) { // their groups may lose the deletion
+    if (isShared && writer != null && hasSiblings(topic)) { // other groups may lose the deletion
       writeTombstone(() -> cleaner.purge(listed, () -> purgeManifest(true, replyTo)));
     } else {
       cleaner.purge(listed, () -> purgeManifest(false, replyTo));
@@ -1088,7 +1103,10 @@ final class PartitionLog {
     return topic.spec().indexes().length > 1;
   }
 
-  /** The objects in the archive are deleted afterwards, so that an outage delays nothing. */
+  /**
+   * Deletes the manifest without waiting for the archived objects to be deleted, so that an archive
+   * outage delays nothing.
+   */
   private void purgeManifest(boolean hasTombstone, ActorRef<Done> replyTo) {
     List<String> own = List.of(id.manifestPersistenceId());
     Runnable reply = () -> replyTo.tell(Done.getInstance());
@@ -1104,7 +1122,7 @@ final class PartitionLog {
       untilStored(
           writer::sync, // a power loss must not bring back the partition without its objects
           () -> {
-            var unused = Tombstones.deleteObjects(shared.archive(), id); // a sweep repeats this
+            var unused = Tombstones.deleteObjects(shared.archive(), id); // a sweep retries this
             cleaner.purge(own, reply);
           });
     }

@@ -16,8 +16,8 @@ final class PartitionSpace {
   private static final Duration MEASURE_AFTER = Duration.ofSeconds(1);
 
   /**
-   * While the node is compressing, the sizes are measured again this many times. That outlasts the
-   * minute for which compression may yield to publishers.
+   * The maximum number of repeated measurements while the node is compressing. They span more than
+   * the minute for which compression may be postponed in favor of publishers.
    */
   private static final int REPEATS_MAX = 90;
 
@@ -43,7 +43,7 @@ final class PartitionSpace {
     this.usesDisk = disk != DiskSpace.UNLIMITED && !log.id.topic().isEphemeral();
   }
 
-  /** The size on disk. Messages that were written since the last measurement count in full. */
+  /** The size on disk. Messages written since the last measurement count as uncompressed. */
   long diskBytes() {
     return usesDisk ? sealedDiskBytes + Math.max(0, log.storedBytes() - sealedBytes) : 0;
   }
@@ -57,7 +57,10 @@ final class PartitionSpace {
             .anyMatch(each -> compression.isPending(log.id.segmentPersistenceId(each.number())));
   }
 
-  /** What disk pressure could delete or evict, as last measured. Compaction may free more. */
+  /**
+   * The bytes that could be deleted or evicted under disk pressure, as last measured. Compaction
+   * may free more.
+   */
   long reclaimableBytes() {
     return reclaimableBytes;
   }

@@ -10,24 +10,25 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Decides whether a partition may stop because it is idle, and until when. Part of the actor {@link
- * TopicPartition}.
+ * Decides whether an idle partition may be stopped (passivated), and when it must start again. Part
+ * of the actor {@link TopicPartition}.
  *
- * <p>Each component reports when it next has work, or 0 if it is working or knows something that
- * the store does not. A query first runs the housekeeping, so that only future deadlines remain.
+ * <p>Each component reports when it next has work, or 0 if it is busy or has state that is not
+ * persisted. When the topic queries whether the partition is idle, housekeeping runs first, so that
+ * only future deadlines remain.
  */
 final class Passivation {
   private static final long NEVER = Long.MIN_VALUE;
 
-  /** A deadline this close before a housekeeping run may have been missed, because of rounding. */
+  /** Housekeeping may miss a deadline that passed less than this long ago, because of rounding. */
   private static final long ROUNDING_MILLIS = 10;
 
-  /** How long a partition that had work is not a candidate for early passivation. */
+  /** How long a partition is exempt from early passivation after an attempt found it busy. */
   private static final long RETRY_NANOS = Duration.ofSeconds(5).toNanos();
 
   /** The rest of the partition. */
   interface Partition {
-    /** Whether it accepts appends, and has no append or request in progress. */
+    /** Whether the partition accepts appends, and has no append or request in progress. */
     boolean isQuiet();
 
     /** Does the periodic work now; {@code then} runs once any compaction has ended. */
@@ -46,10 +47,10 @@ final class Passivation {
   private final long startedNanos = NodeClock.monotonicNanos();
   private final AtomicLong usedNanos = new AtomicLong(NEVER);
   private volatile long busyNanos = startedNanos - RETRY_NANOS;
-  private long housekeptMillis = NEVER; // by a query, since the last use
+  private long housekeptMillis = NEVER; // when a query last ran housekeeping; reset on use
   private long commands;
 
-  /** Continues where the partition was passivated, if it was. */
+  /** Restores the state that was saved when the partition was last passivated, if any. */
   Passivation(
       PartitionLog log,
       PartitionChannels channels,
@@ -102,7 +103,7 @@ final class Passivation {
     return stats.channels().values().stream().anyMatch(channel -> channel.clientCount() > 0);
   }
 
-  /** Whether an attempt to passivate it is worthwhile. Thread-safe. */
+  /** Whether an attempt to passivate the partition is worthwhile. Thread-safe. */
   boolean isCandidate(Duration unused) {
     long now = NodeClock.monotonicNanos();
     return !log.id.topic().isEphemeral()
@@ -113,7 +114,7 @@ final class Passivation {
 
   void handle(Passivate command) {
     if (hasConsumers()) {
-      used(); // so that the timeout starts when they have left
+      used(); // so that the idle timeout starts only when the consumers have left
     }
     if (command.revision() != channels.state().revision()) {
       channels.report();
@@ -122,7 +123,7 @@ final class Passivation {
       reply(command, false);
     } else {
       long asked = commands + 1;
-      // Any command in between may have given a channel new work.
+      // Any command handled before the channels reply may have given them new work.
       log.when(
           channels.nextChannelWork(),
           (due, failure) ->
@@ -161,7 +162,7 @@ final class Passivation {
             channels.nextWorkMillis(housekeptMillis), lifecycle.nextWorkMillis(housekeptMillis)));
   }
 
-  /** Stopping is not worthwhile shortly before the next start. */
+  /** Whether the next work is far enough in the future to make stopping worthwhile. */
   private static boolean isFarOff(long dueMillis, Passivate command) {
     return dueMillis > NodeClock.millis() + 2 * command.unusedMillis();
   }

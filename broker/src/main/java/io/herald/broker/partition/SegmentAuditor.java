@@ -38,14 +38,17 @@ final class SegmentAuditor {
   private static final Duration RECHECK_DELAY = Duration.ofMillis(250);
 
   private final PartitionLog log;
-  private final Set<Long> suspects = ConcurrentHashMap.newKeySet(0); // numbers of segments
-  private LogLimit lines; // guarded by this; null until the first report
+  private final Set<Long> suspects = ConcurrentHashMap.newKeySet(0); // segment numbers
+  private LogLimit lines; // rate-limits the error log; created lazily; guarded by this
 
   SegmentAuditor(PartitionLog log) {
     this.log = log;
   }
 
-  /** Reports that a read has found files missing, and returns its failure. Thread-safe. */
+  /**
+   * Reports that a read found a segment's files missing, and returns the exception for that read.
+   * Thread-safe.
+   */
   ArchiveException missing(Segment segment) {
     var unused = lookForReturnedFiles(segment);
     suspects.add(segment.number());
@@ -82,8 +85,9 @@ final class SegmentAuditor {
   }
 
   /**
-   * Checks the segments that a read has found incomplete, and then the others for as long as the
-   * limit allows. Fails if the store cannot be read, because an error is not absence.
+   * Checks the segments that a read has found incomplete, and then the other segments until the
+   * time limit. Fails if the store cannot be read, because a read error does not prove that a
+   * segment is missing.
    */
   CompletionStage<List<MissingSegment>> audit(HistoryReader history, Duration limit) {
     List<Segment> segments =
@@ -133,7 +137,10 @@ final class SegmentAuditor {
       awaitReturnedFiles(segments.next());
     }
 
-    /** Files that are back on the disk must not count as missing, or they could be skipped. */
+    /**
+     * Waits until the store has picked up any files that were put back. Otherwise they would count
+     * as missing, and their messages could be skipped.
+     */
     private void awaitReturnedFiles(Segment segment) {
       log.when(
           lookForReturnedFiles(segment),

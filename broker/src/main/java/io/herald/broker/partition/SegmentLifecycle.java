@@ -19,7 +19,10 @@ import java.util.function.LongConsumer;
  * Tiering}, {@link Compaction} and {@link LogCleaner}. Part of the actor {@link TopicPartition}.
  */
 final class SegmentLifecycle {
-  /** Minimum time between the plans that publishes to a full partition trigger in vain. */
+  /**
+   * Minimum time between retention checks triggered by publishes to a full partition, unless a
+   * check makes progress.
+   */
   private static final long FULL_CHECK_MILLIS = 100;
 
   private final PartitionLog log;
@@ -37,7 +40,9 @@ final class SegmentLifecycle {
     this.compaction = new Compaction(log, channels, history);
   }
 
-  /** Called once the channels have started, because until then nothing seems to be needed. */
+  /**
+   * Called once the channels have started. Before that, all messages would appear to be finished.
+   */
   void start() {
     isRunning = !log.id.topic().isEphemeral();
     log.tiering().start(() -> transfer(plan(DiskPressure.NONE, Optional.empty())));
@@ -70,8 +75,8 @@ final class SegmentLifecycle {
   }
 
   /**
-   * When there is next something to do after the housekeeping run at this time; see {@link
-   * Passivation}.
+   * The next time that there is work, given that housekeeping last ran at {@code housekeptMillis};
+   * see {@link Passivation}.
    */
   long nextWorkMillis(long housekeptMillis) {
     Plan plan = plan(DiskPressure.NONE, Optional.empty());
@@ -94,7 +99,9 @@ final class SegmentLifecycle {
             .reduce(log.tiering().nextWorkMillis(), Math::min);
   }
 
-  /** Whether any {@link DiskPressure} would have an effect that is worth running for. */
+  /**
+   * Whether the partition could free enough space under {@link DiskPressure} to justify running it.
+   */
   boolean canFreeSpace() {
     if (log.storedBytes() < log.shared.reserve().negligibleBytes(log.shared.activity().count())) {
       return false;
@@ -115,7 +122,7 @@ final class SegmentLifecycle {
     }
   }
 
-  /** Returns whether it compacts, in which case {@code onCompacted} runs afterward. */
+  /** Returns true if it started a compaction, in which case {@code onCompacted} runs afterward. */
   private boolean applyRetention(Runnable onCompacted) {
     if (!isRunning || log.isDown()) {
       return false;
@@ -177,7 +184,7 @@ final class SegmentLifecycle {
     return log.isDown() || log.cleaner().isDeleting() || compaction.isBusy();
   }
 
-  /** Carries out the plan for a pressure, and then reports the result. */
+  /** Carries out the plan for the given disk pressure, and then reports the result. */
   void relieve(DiskKeeper.DiskLow low) {
     Plan plan = plan(low.pressure(), Optional.empty());
     boolean isEviction = low.pressure().step() == Step.EVICT;
@@ -185,7 +192,7 @@ final class SegmentLifecycle {
         plan.compact()
             .map(first -> List.of(first.segment()))
             .orElse(isEviction ? plan.evict() : plan.delete());
-    double diskShare = // the results are uncompressed sizes
+    double diskShare = // compression ratio, because the freed bytes are reported uncompressed
         (double) affected.stream().mapToLong(space::diskBytesOf).sum()
             / Math.max(1, SegmentPlanner.bytes(affected));
     LongConsumer report =

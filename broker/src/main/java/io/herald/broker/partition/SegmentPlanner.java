@@ -24,21 +24,24 @@ import java.util.stream.Stream;
  *
  * <ol>
  *   <li>The last verified copy of an unfinished message is never deleted.
- *   <li>If any action could free space, some {@link DiskPressure} causes it.
- *   <li>History has no gap: deletion starts at the oldest segment, and history starts after the
- *       newest compacted one.
+ *   <li>Every action that could free space is triggered at some level of {@link DiskPressure}.
+ *   <li>The replayable history has no gaps: deletion starts at the oldest segment, and the history
+ *       starts after the newest compacted segment.
  * </ol>
  */
 final class SegmentPlanner {
   /** The number of segments per step that {@link DiskKeeper} can choose from in one round. */
   private static final int RECLAIMABLE_MAX = 1024;
 
-  /** Disk pressure does not seal unfinished messages into tiny segments, which cost heap. */
+  /**
+   * The minimum size for sealing a segment with unfinished messages under disk pressure, because
+   * many tiny segments would waste heap.
+   */
   private static final long SEALED_EARLY_FROM_BYTES = 1 << 20;
 
   private static final int SEGMENTS_PER_LIMIT = 4;
 
-  // A rewrite must free at least one in this many bytes.
+  // A rewrite must free at least 1/n of the bytes, where n is one of these values.
   private static final int WORTHWHILE = 2;
   private static final int WORTHWHILE_WHEN_FULL = 8;
 
@@ -61,7 +64,8 @@ final class SegmentPlanner {
    * The progress of all channels.
    *
    * @param finishedTo all messages below this offset are finished
-   * @param needs the details; empty until a plan has asked for them with {@link Compact.Kind#QUERY}
+   * @param needs the unfinished messages; empty until a plan has requested them with {@link
+   *     Compact.Kind#QUERY}
    */
   record Cursors(long finishedTo, Optional<Needs> needs) {}
 
@@ -82,7 +86,8 @@ final class SegmentPlanner {
    *
    * @param segmentBytes the node's segment size
    * @param localAgeMillis the age at which archived segments are evicted, whether finished or not
-   * @param localBytesMax uncompressed size of the local segments above which they are; 0 = no limit
+   * @param localBytesMax archived segments are evicted while the uncompressed size of the local
+   *     segments exceeds this; 0 = no limit
    */
   record Rules(
       Retention retention,
@@ -91,9 +96,9 @@ final class SegmentPlanner {
       long localAgeMillis,
       long localBytesMax) {
     /**
-     * The size at which the open segment is sealed. A partition with a small limit has smaller
-     * segments, so that old ones can be deleted. They grow with a backlog, because a tiny {@code
-     * retention-bytes} would otherwise create a segment for every publish.
+     * The size at which the open segment is sealed. A partition with a small size limit has smaller
+     * segments, so that old segments can be deleted. The segment size grows with the backlog,
+     * because a tiny {@code retention-bytes} would otherwise create a segment for every publish.
      */
     long sealAtBytes(long sealedBytes) {
       long limit = retention.limit().bytes() > 0 ? retention.limit().bytes() : Long.MAX_VALUE;
@@ -121,9 +126,10 @@ final class SegmentPlanner {
   }
 
   /**
-   * What to do now. All lists are oldest first.
+   * The actions to take now. All lists are ordered oldest first.
    *
-   * @param evict the objects must be verified before the local copies are deleted
+   * @param evict the segments whose local copies are to be deleted, after their objects are
+   *     verified
    * @param dropTo with {@code when-full=drop-oldest}, channels must skip to this offset; 0 = none
    * @param reclaimable at {@link Step#LOW}, what a higher pressure would free
    */
@@ -188,9 +194,10 @@ final class SegmentPlanner {
       return;
     }
     if (!segment.isArchived() && !segment.archived().loss().events().isEmpty()) {
-      return; // an upload needs all its messages
+      return; // a segment with lost messages cannot be uploaded
     }
-    // A restored segment is uploaded again while it is local, because its owner may delete it.
+    // A restored segment is uploaded again while a local copy exists, because the
+    // original owner of its object may delete that object.
     if (!segment.isArchived() || segment.archived().owner() != archive.owner()) {
       unarchived.add(segment);
     } else if (archive.canEvict() && !archive.isSkipped().test(segment)) {
@@ -198,17 +205,20 @@ final class SegmentPlanner {
     }
   }
 
-  /** Plans the next actions. Under pressure, the plan has only those of that step, and uploads. */
+  /**
+   * Plans the next actions. Under disk pressure, the plan contains only uploads and the actions of
+   * the pressure's step.
+   */
   static Plan plan(Log log, Cursors cursors, Rules rules, DiskPressure pressure, Archive archive) {
     SegmentPlanner planner = new SegmentPlanner(log, cursors, rules, archive);
     return pressure.step() == Step.NONE ? planner.routine() : planner.under(pressure);
   }
 
   /**
-   * The times at which the routine plan may change although nothing else does, in epoch
+   * The times at which the routine plan may change purely because time passes, in epoch
    * milliseconds.
    *
-   * @param expiry when something from a given time has a given age, and may expire
+   * @param expiry maps a start time and a maximum age to the time of expiry
    */
   static LongStream deadlines(Log log, Cursors cursors, Rules rules, LongBinaryOperator expiry) {
     SegmentAges ages = log.ages();
@@ -341,14 +351,14 @@ final class SegmentPlanner {
   }
 
   /**
-   * The pressure at which each finished local segment is deleted. All older ones go with it, so
-   * from the first archived segment on, that is the last resort, and only if nothing can be
-   * evicted.
+   * The disk pressure at which each finished local segment is deleted. Deleting a segment also
+   * deletes all older segments, including their archived history. From the first archived segment
+   * on, deletion is therefore the last resort, used only if nothing can be evicted.
    */
   private List<Deletion> deletions() {
     List<Deletion> deletions = new ArrayList<>();
     Step step = Step.DELETE;
-    long millis = Long.MIN_VALUE; // never decreases, even if the clock has
+    long millis = Long.MIN_VALUE; // never decreases, even if the clock was set back
     for (Segment each : finished) {
       step = isInArchive(each) ? Step.LAST_RESORT : step;
       millis = Math.max(millis, log.ages().writtenMillis(each));
@@ -366,7 +376,7 @@ final class SegmentPlanner {
     return archive.isEvicting() || !evictable.isEmpty();
   }
 
-  /** The segments that a step may compact. Only the last resort costs archived history. */
+  /** The segments that a step may compact. Only the last resort sacrifices archived history. */
   private List<Segment> compactable(Step step, List<Deletion> deletions) {
     if (step == Step.COMPACT && bytes(finished) == 0) {
       return unfinished.stream().takeWhile(each -> !isInArchive(each)).toList();
@@ -397,7 +407,10 @@ final class SegmentPlanner {
     return new Reclaimable(step, log.ages().writtenMillis(segment), bytes);
   }
 
-  /** During an outage, an evicted segment must not keep the local ones after it from shrinking. */
+  /**
+   * Picks a compaction for a full partition. During an archive outage, an evicted segment must not
+   * block the compaction of later local segments.
+   */
   private Optional<Compact> compactWhenFull() {
     boolean isCutOff = !archive.canEvict() && unfinished.stream().anyMatch(Segment::isEvicted);
     return anyOf(isCutOff ? unfinishedOnDisk() : List.of(), WORTHWHILE_WHEN_FULL)
@@ -405,8 +418,9 @@ final class SegmentPlanner {
   }
 
   /**
-   * Compacted segments are judged individually. The others are rewritten oldest first, to keep as
-   * much history as possible, so the oldest is also rewritten for what the later ones will free.
+   * Picks the next compaction. Already compacted segments are evaluated individually. The others
+   * are rewritten oldest first, to keep as much history as possible, so the oldest segment may be
+   * rewritten only because later segments will free enough space.
    */
   private Optional<Compact> inOrder(List<Segment> segments, int freedOneIn) {
     List<Segment> complete = segments.stream().filter(each -> !each.isCompacted()).toList();
@@ -451,7 +465,10 @@ final class SegmentPlanner {
   /** A lower bound for the size of the needed messages, and whether it is exact. */
   private record Bounds(long least, boolean isExact) {}
 
-  /** The bound avoids reading a segment again until that can change the outcome. */
+  /**
+   * Estimates the size of a segment's needed messages, so that the segment is only measured again
+   * if the result could change the plan.
+   */
   private static Bounds bounds(Segment segment, Needs needs) {
     long count = needs.count().applyAsLong(segment);
     if (count == 0 || count >= segment.messageCount()) {
@@ -466,8 +483,8 @@ final class SegmentPlanner {
   }
 
   /**
-   * Whether an older segment is not compacted. If so, a rewrite must leave a compacted segment,
-   * even an empty one, because that is where history starts.
+   * Whether any older segment is uncompacted. If so, a rewrite must leave a compacted segment
+   * behind, even an empty one, to mark where the replayable history starts.
    */
   static boolean followsComplete(ManifestState manifest, Segment segment) {
     return manifest.segments().stream()

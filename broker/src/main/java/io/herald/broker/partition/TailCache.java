@@ -11,17 +11,20 @@ import java.util.List;
  * the newest batch of each partition.
  */
 final class TailCache {
-  /** An ephemeral topic keeps its newest batch up to this size, regardless of the budget. */
+  /**
+   * An ephemeral topic keeps its newest batch regardless of the budget if the batch is at most this
+   * large.
+   */
   private static final int ONLY_COPY_BYTES = 1 << 10;
 
   private final HeapBudget budget;
   private final List<MessageBatch> batches = new ArrayList<>(); // sorted by offset
   private int dropped; // number of null entries at the beginning
   private final long messagesMax; // applies in addition to the budget
-  private final boolean isOnlyCopy; // if so, the newest batch must be retained
+  private final boolean isOnlyCopy; // true for an ephemeral topic, which has no disk copy
   private long bytes;
   private long messages;
-  private long uncharged; // usually nets to zero, because a batch replaces a similar one
+  private long uncharged; // bytes not yet charged to the budget; usually nets to zero
 
   TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
     this.budget = budget;
@@ -47,7 +50,10 @@ final class TailCache {
     }
   }
 
-  /** Caches never shrink while idle, so they overdraw the budget only for what is guaranteed. */
+  /**
+   * Whether this cache must evict older batches. An idle cache does not shrink when others need the
+   * memory, so a cache may overdraw the budget only by its topic's guaranteed minimum.
+   */
   private boolean isBudgetLow() {
     long all = budget.bytes() + uncharged;
     long used = isOnlyCopy && all <= budget.bytesMax() ? budget.effectiveBytes(uncharged) : all;

@@ -19,8 +19,9 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.LongConsumer;
 
 /**
- * Uploads a partition's sealed segments to the archive, and evicts their local copies, when {@link
- * SegmentPlanner} says so. Part of the actor {@link TopicPartition}, so only the leader does this.
+ * Uploads a partition's sealed segments to the archive, and evicts their local copies, as planned
+ * by {@link SegmentPlanner}. Part of the actor {@link TopicPartition}, so only the leader does
+ * this.
  *
  * <pre>
  * sealed ─upload─► (orphan) ─SegmentArchived─► archived ─verify─► ─purge─► ─SegmentEvicted─► evicted
@@ -37,7 +38,10 @@ final class Tiering {
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(250), Duration.ofSeconds(15));
 
-  /** How long a segment that cannot be read locally is left out, so that later ones continue. */
+  /**
+   * How long to skip a segment that cannot be read locally, so that it does not block later
+   * segments.
+   */
   private static final long DAMAGED_RETRY_MILLIS = 60_000;
 
   private final PartitionLog log;
@@ -45,11 +49,14 @@ final class Tiering {
   private final ObjectCleaner objects;
   private final ObjectChecker checker;
 
-  /** The attempts by segment number, until their manifest events have succeeded or failed. */
+  /**
+   * Upload attempt IDs by segment number. An entry remains until its manifest write has succeeded
+   * or failed.
+   */
   private final Map<Long, Long> uploading = new HashMap<>();
 
   private final Set<Long> evicting = new HashSet<>();
-  private final Set<Long> recordedLate = new HashSet<>(); // after their deletion had started
+  private final Set<Long> recordedLate = new HashSet<>(); // archived while being deleted
   private final Set<Long> damaged = new HashSet<>();
   private Runnable replan; // null until started
   private boolean isRunning;
@@ -64,7 +71,10 @@ final class Tiering {
     this.checker = objects.checker;
   }
 
-  /** Called once the log has been recovered; {@code onChange} runs when more may be possible. */
+  /**
+   * Called once the log has been recovered; {@code onChange} runs whenever more uploads or
+   * evictions may be possible.
+   */
   void start(Runnable onChange) {
     replan = onChange;
     isRunning = archive.isConfigured() && !log.id.topic().isEphemeral();
@@ -83,7 +93,7 @@ final class Tiering {
     return objects;
   }
 
-  /** Whether uploads and evictions leave out a segment for now, because they have failed for it. */
+  /** Whether a segment is temporarily skipped, because its upload or eviction has failed. */
   boolean isLeftOut(Segment segment) {
     return damaged.contains(segment.number());
   }
@@ -92,7 +102,10 @@ final class Tiering {
     return isRunning;
   }
 
-  /** See {@link Passivation}. No event announces that evictions are possible again. */
+  /**
+   * See {@link Passivation}. A partition with blocked evictions keeps running, because no event
+   * signals when they become possible again.
+   */
   long nextWorkMillis() {
     if (!isRunning || log.manifest().everSealedBytes() == 0) {
       return Long.MAX_VALUE;
@@ -138,7 +151,7 @@ final class Tiering {
         : SegmentPlanner.Archive.NONE;
   }
 
-  /** Starts uploading the first of these segments, as far as the limits allow. */
+  /** Starts uploading these segments in order, up to the concurrency limit. */
   void upload(List<Segment> pending) {
     countPending(SegmentPlanner.bytes(pending));
     for (Segment next : pending) {
@@ -165,7 +178,7 @@ final class Tiering {
   }
 
   private void upload(Segment segment) {
-    long attempt = ThreadLocalRandom.current().nextLong(); // never overwrites a recorded object
+    long attempt = ThreadLocalRandom.current().nextLong(); // makes the object key unique
     uploading.put(segment.number(), attempt);
     log.when(
         archive.upload(log.id, segment, attempt),
@@ -235,7 +248,7 @@ final class Tiering {
   }
 
   /**
-   * Evicts the first of these segments.
+   * Evicts the first {@code EVICTIONS_MAX} of these segments.
    *
    * @param freed receives their uncompressed size once they are deleted; 0 after a failure
    */
@@ -254,7 +267,8 @@ final class Tiering {
             freed.accept(sizes.stream().mapToLong(Long::longValue).sum());
           }
         };
-    // With --durability=process, a power loss could otherwise keep the purge and lose the object.
+    // Sync the manifest first. With --durability=process, a power loss could otherwise
+    // preserve the local deletion but lose the record of the upload.
     log.when(
         log.shared.eventWriter().orElseThrow().sync(),
         (synced, failure) -> {
@@ -268,7 +282,7 @@ final class Tiering {
         });
   }
 
-  /** A segment that is kept is retried by the next housekeeping run. */
+  /** Acts on the verdict. If the segment is not evicted, the next housekeeping run retries. */
   private void checked(Segment segment, Verdict verdict, LongConsumer freed) {
     if (verdict == Verdict.EVICT) {
       purge(segment, freed);
@@ -280,7 +294,7 @@ final class Tiering {
     freed.accept(0);
   }
 
-  /** Purges first and records it afterwards, so that a crash leaves no forgotten files. */
+  /** Deletes the local files before recording the eviction, so that a crash cannot leak files. */
   private void purge(Segment segment, LongConsumer freed) {
     Runnable done =
         () -> {

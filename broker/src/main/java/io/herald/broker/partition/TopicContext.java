@@ -24,9 +24,9 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Shared by all topics of a node.
+ * The services and settings that all topics of a node share.
  *
- * @param settings those in effect, which a cluster may change; see {@link DataSettings}
+ * @param settings the effective settings, which a cluster may change; see {@link DataSettings}
  * @param plugins plugins for everything that is stored
  * @param eventWriter writes messages without an actor; empty if the store does not support that
  * @param purge deletes all data of a persistence ID
@@ -34,7 +34,7 @@ import java.util.function.Supplier;
  * @param cacheBudget memory for the newest messages of all topics
  * @param reserve the space that is kept free on the store's disk
  * @param history reads stored messages
- * @param archive holds the segments that are no longer on the disk
+ * @param archive stores the segments that are no longer on the disk
  * @param listener is notified of new and deleted topics and channels
  * @param knownChannels the channels with which a new topic starts
  * @param restoredMillis when the store was last restored from a backup, in epoch milliseconds; 0 =
@@ -82,7 +82,8 @@ public record TopicContext(
    * @param position zero-based, among the topic's partitions that run on the same node
    */
   public Props propsOf(TopicName topic, int position) {
-    // The topics of a shard have hashes with equal remainders, so those must not select the loop.
+    // Scramble the hash. All topics of a shard have the same hash remainder, so a plain
+    // modulo could put them all on the same loop.
     long scrambled = Integer.toUnsignedLong(topic.hashCode() * GOLDEN_RATIO);
     int first = (int) ((scrambled * loops) >>> Integer.SIZE);
     return DispatcherSelector.fromConfig(EventLoops.dispatcher((first + position) % loops));

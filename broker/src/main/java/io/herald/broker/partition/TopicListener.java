@@ -37,22 +37,26 @@ public interface TopicListener {
   default void topicLeft(TopicName topic) {}
 
   /**
-   * With a shared store, called with the stored topics that this node leads, before they are read.
+   * With a shared store, called with the stored topics that this node leads, before their state is
+   * loaded.
    */
   default void topicsFound(List<TopicName> topics) {}
 
-  /** With a shared store, called when a topic's leader has read or changed its partitions. */
+  /**
+   * With a shared store, called when a topic's leader has loaded or changed the topic's partition
+   * layout.
+   */
   default void topicDefined(TopicName topic, TopicSpec spec) {}
 
-  /** With a shared store, called when a topic's leader finds that it does not exist. */
+  /** With a shared store, called when a topic's leader finds that the topic does not exist. */
   default void topicAbsent(TopicName topic) {}
 
-  /** Called when a topic of a recovered shard has only these durable channels. */
+  /** Called for a topic of a recovered shard, with the complete set of its durable channels. */
   default void topicRecovered(TopicName topic, Set<ChannelName> channels) {}
 
   /**
-   * The topics of a shared store that any node has announced; {@link TopicSpec#UNSPECIFIED} if only
-   * by name.
+   * The topics of a shared store that any node has announced. The value is {@link
+   * TopicSpec#UNSPECIFIED} if only the name was announced.
    */
   default Map<TopicName, TopicSpec> announcedTopics() {
     return Map.of();

@@ -154,15 +154,15 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Maximum time that appends wait for a full partition to free space; shorter than
-   * append-deadline.
+   * Maximum time that appends wait for a full partition to free space; shorter than the
+   * append-deadline setting.
    */
   private static final Duration FULL_WAIT = Duration.ofSeconds(8);
 
   /** How often a write that waits for compression or uploads is retried. */
   private static final Duration ROOM_RETRY = Duration.ofMillis(50);
 
-  /** How long skip-lost waits for a moment in which the open segment can be sealed. */
+  /** How long the skip-lost command waits for a chance to seal the open segment. */
   private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
 
   private static final Duration DEDUP_RETRY_DELAY = Duration.ofMillis(20);
@@ -185,14 +185,14 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final ActorRef<TopicProtocol.Command> topic;
   private OverflowDedup overflowDedup; // null until an append needs it
   private boolean isReady;
-  private boolean isTailEstimated; // the channels have run while the open segment was missing
+  private boolean isTailEstimated; // channels were started while the open segment was missing
   private boolean isCollecting;
   private boolean isWaitingForRoom;
   private boolean waitsForSpace; // appends wait for a full partition to free space
   private int clockSteps = NodeClock.steps();
   private Phase phase = Phase.ACTIVE;
   private Runnable whenMoved; // null until a handoff
-  private ActorRef<Done> replyWhenEnded; // null until a deletion, and once the purge has begun
+  private ActorRef<Done> replyWhenEnded; // set from a deletion request until the purge begins
 
   private TopicPartition(
       ActorContext<Command> context,
@@ -421,8 +421,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Starts a write after the messages already in the mailbox have been processed. Appends arrive
-   * together because sockets are read together; otherwise, the first one would be written alone.
+   * Starts a write after the messages already in the mailbox have been processed. Appends arrive in
+   * bursts because sockets are read together, and without this delay the first append of a burst
+   * would be written alone.
    */
   private void writeCollected() {
     if (!isCollecting && !appends.isEmpty() && log.isWritable()) {
@@ -431,7 +432,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Writes one batch at a time; later appends are part of the next one. */
+  /** Writes one batch at a time; appends that arrive during the write go into the next batch. */
   private void writeNext() {
     if (phase != Phase.ACTIVE) {
       handOffIfIdle();
@@ -526,7 +527,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       reject(log.missingRefusal());
     } else if (isTailEstimated && !log.isRestoring()) {
       isTailEstimated = false;
-      channels.restartAll(); // with the real tail, or the offsets that were skipped
+      channels.restartAll(); // so that they see the real tail, or the skipped offsets
     }
     recoverKeys();
     if (!isReady && (isTailEstimated || !log.isRestoring())) {
@@ -558,13 +559,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     OffsetRanges lostBefore = log.lost();
     log.manifestReplied(reply);
     if (!log.lost().isEmpty() && !log.lost().without(lostBefore).isEmpty()) {
-      channels.skipLost(); // also if the write seemed to fail, and recovery has found it
+      channels.skipLost(); // even if the write seemed to fail but recovery then found it
     }
     space.changed();
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
     } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
-      reject("the message log cannot be written"); // otherwise they could wait a very long time
+      reject("the message log cannot be written"); // or the appends could wait very long
     }
     if (reply.isFailure() && channels.isHoldPending() && phase == Phase.ACTIVE) {
       stats.add(REFUSED, appends.rejectUnless("the message log cannot be written", any -> false));
@@ -591,7 +592,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
   private void onDiskChecked() {
     isWaitingForRoom = false;
-    if (phase == Phase.ACTIVE // otherwise they go to the next owner
+    if (phase == Phase.ACTIVE // otherwise the appends go to the next leader
         && !appends.isEmpty()
         && log.isWritable()
         && reserve.roomFor(log.key, appends.nextBytesMax()) == DiskReserve.Room.NONE) {
@@ -636,7 +637,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     stats.set(STORED, log.storedCount());
   }
 
-  /** Hands off the partition. Waiting appends go to the next owner. */
+  /** Hands off the partition. Waiting appends go to the next leader. */
   private void onHandOff(Runnable then) {
     if (phase != Phase.DELETING) {
       whenMoved = then;
@@ -656,7 +657,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Stops after the channels have moved, or deletes the data if the topic was deleted in the
+   * Completes the handoff after the channels have moved, unless the topic was deleted in the
    * meantime.
    */
   private void onChannelsMoved() {
@@ -786,9 +787,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
 
     /**
-     * Replies only if this node owns the partition, because another node may receive the same
-     * request. A change that a later revision of the topic has overtaken could undo that revision.
-     * Requests overtake each other only while the topic or the partition starts or moves.
+     * Handles a request, but only while this node is the leader, because another node may receive
+     * the same request. A change that is based on an older revision of the topic is rejected,
+     * because it could undo a newer revision. Requests are reordered only while the topic or the
+     * partition starts or moves.
      */
     void handle(Ask ask) {
       if (ask.request().isUse()) {
@@ -952,7 +954,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.with(move.channel(), channel -> seek(channel, move, replyTo), replyTo::refuse);
     }
 
-    /** The start of the log may have moved since a rewind to it was resolved. */
+    /**
+     * Performs a seek. A rewind to the start of the log is adjusted first, because the start may
+     * have advanced since the target was resolved.
+     */
     private void seek(PartitionChannel channel, MoveChannel wanted, ReplyTarget replyTo) {
       MoveChannel move = wanted.startingAt(log.firstKept());
       if (move.to().offset() < log.firstKept()) {
@@ -980,7 +985,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       if (!replyTo.isAnswered()) {
         waiting.put(replyTo.replyTo(), replyTo);
       }
-      // Not counted as work of the log, because the stage may never complete.
+      // Must not prevent passivation, because the stage may never complete.
       log.whenIfEver(
           stage,
           (value, failure) -> {

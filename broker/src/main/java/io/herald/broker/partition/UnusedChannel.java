@@ -8,8 +8,8 @@ import java.util.function.LongPredicate;
 
 /**
  * Decides when to delete a channel that has had no consumer for longer than its {@code
- * expire-unused} setting. The time at which it became unused is stored with its settings, so it
- * survives restarts. Has no clock; times are epoch milliseconds.
+ * expire-unused} setting. The time at which the channel became unused is stored with its settings,
+ * so it survives restarts. Callers pass in all times, in epoch milliseconds.
  */
 final class UnusedChannel {
   /** Maximum grace period for consumers to reconnect after the partition has started. */
@@ -60,7 +60,10 @@ final class UnusedChannel {
     return startedAt;
   }
 
-  /** Continues the grace period after a passivation, during which consumers could return. */
+  /**
+   * Restores the start of the grace period after a passivation, because consumers could also
+   * reconnect while the partition was passivated.
+   */
   void resume(long firstStartedAt) {
     startedAt = firstStartedAt;
   }

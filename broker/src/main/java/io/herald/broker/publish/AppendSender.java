@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * Sends the appends of one publisher, and resends those that a partition returns.
+ * Sends the appends of one publisher, and resends those that a partition bounces.
  *
  * <pre>
  *   send ──► Append ──► partition ──► Appended or Failed ──► Outcome
@@ -30,12 +30,12 @@ import java.util.function.Predicate;
  *              └─ TopicGone ┘  the partition has moved, or its topic was deleted
  * </pre>
  *
- * <p>Appends to one {@link Destination} keep their order, even if the partition moves. Once its old
- * actor has replied to all of them, those that it did not store are resent to the new actor in
- * order. Meanwhile, the publisher must hold back new ones; see {@link #isResending} and {@link
- * #hasMoved}.
+ * <p>Appends to one {@link Destination} keep their order, even if the partition moves. Once the
+ * partition's old actor has replied to all of them, the appends that it did not store are resent to
+ * the new actor in order. Meanwhile, the publisher must delay new appends; see {@link #isResending}
+ * and {@link #hasMoved}.
  *
- * <p>Runs in the publisher's actor, which passes on the replies and provides the ticks.
+ * <p>Runs in the publisher's actor, which forwards the replies and calls {@code tick}.
  */
 public final class AppendSender {
 
@@ -67,10 +67,10 @@ public final class AppendSender {
   /** The partition that a destination's in-flight appends were sent to. */
   private static final class Route {
     final Destination destination;
-    final int keyPartitions; // of the topic, when the destination was chosen
-    ActorRef<PartitionProtocol.Command> partition; // null until it has been available
+    final int keyPartitions; // the topic's value when the destination was chosen
+    ActorRef<PartitionProtocol.Command> partition; // null until first available
     int unanswered;
-    int toResend; // appends that no partition has
+    int toResend; // appends waiting to be sent or resent
     RouteState state = RouteState.IN_USE;
 
     Route(Destination destination, TopicSpec topic, ActorRef<PartitionProtocol.Command> partition) {
@@ -91,7 +91,10 @@ public final class AppendSender {
     IN_USE,
     /** The partition reported that it is gone, and the topic is being reopened. */
     REOPENING,
-    /** The directory lists no actor, or still the stopped one. Checked on every tick. */
+    /**
+     * The directory lists no actor for the partition, or still lists the stopped actor. Checked on
+     * every tick.
+     */
     OUTDATED
   }
 
@@ -125,12 +128,12 @@ public final class AppendSender {
   private long lastToken;
   private long unansweredBytes;
   private int outdatedRoutes;
-  private int waitingRoutes; // those that are not IN_USE
+  private int waitingRoutes; // routes that are not IN_USE
 
   /**
-   * The first append that failed. Its error closes a connection, but only after the earlier
-   * publishes have been answered. Until then, no later publish may be sent or resent, because it
-   * would overtake the client's retry.
+   * The token of the first append that failed. Its error closes the connection, but only after the
+   * earlier publishes have been answered. Until then, no later publish may be sent or resent,
+   * because it would overtake the client's retry.
    */
   private long failedToken = Long.MAX_VALUE;
 
@@ -172,8 +175,8 @@ public final class AppendSender {
    * Sends an append.
    *
    * @param topic the topic's properties when the destination was chosen
-   * @param partition the destination's actor, unless earlier appends are in flight to another. If
-   *     it is null, the append waits until the directory lists one
+   * @param partition the destination's actor; ignored if earlier appends to this destination are
+   *     still in flight. If it is null, the append waits until the directory lists an actor
    */
   public void send(
       Destination destination,
@@ -233,12 +236,12 @@ public final class AppendSender {
     return waitingRoutes > 0;
   }
 
-  /** Fails the appends that no partition has. */
+  /** Fails the appends that are waiting to be sent or resent. */
   public void failWaiting(BrokerException error) {
     cancelResends(waiting -> true, outcome -> outcome.failed(error));
   }
 
-  /** Handles a reply after the publisher has left. Nothing is resent. */
+  /** Handles a reply after the publisher has disconnected. Nothing is resent. */
   public void forget(AppendReply reply) {
     Unanswered answered = unanswered.get(reply.token());
     if (answered != null) {

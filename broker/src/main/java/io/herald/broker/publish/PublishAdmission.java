@@ -12,8 +12,8 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 
 /**
- * Decides whether one client's publishes are stored, held, rejected or sent to the overflow, and
- * counts what it publishes. Not thread-safe.
+ * Decides whether one client's publishes are stored, delayed, rejected or sent to the overflow, and
+ * counts what the client publishes. Not thread-safe.
  */
 public final class PublishAdmission {
   private static final Verdict LOW_PRIORITY = new Verdict(Verdict.Kind.OVERFLOW, 0, "");
@@ -23,7 +23,7 @@ public final class PublishAdmission {
   private final String address;
   private String publisher;
 
-  /** A topic that had no limit earlier in this chunk of input; null if there is none. */
+  /** Caches the last topic found to have no limit in this chunk of input; null if there is none. */
   private TopicName unlimited;
 
   public PublishAdmission(
@@ -51,11 +51,11 @@ public final class PublishAdmission {
   }
 
   /**
-   * Like {@link #admit}, if the topic has no limit or the publish has already passed it. Needs no
-   * {@link Demand}, which would cost an allocation per PUB.
+   * Like {@link #admit}, for when the topic has no limit or the publish has already passed the
+   * limit check. Takes no {@link Demand}, which would cost an allocation per PUB.
    */
   public Verdict admitWithoutLimit(TopicName name, Headers headers, int messages) {
-    boolean hasHeaders = !headers.jsonByOffset().isEmpty(); // not just a key
+    boolean hasHeaders = !headers.jsonByOffset().isEmpty(); // a key alone does not count
     OpenTopic topic = hasHeaders ? directory.find(name) : null;
     return topic != null && topic.isLowPriority(headers, messages) ? LOW_PRIORITY : Verdict.ADMIT;
   }
@@ -84,7 +84,7 @@ public final class PublishAdmission {
     return topic;
   }
 
-  /** Reports an append. */
+  /** Counts a sent append in the topic's traffic statistics. */
   public void sent(TopicName name, Headers headers, int messages, int bodyBytes) {
     TopicTraffic topic = traffic.find(name);
     if (topic != null) {
@@ -92,7 +92,7 @@ public final class PublishAdmission {
     }
   }
 
-  /** Ends a chunk of input, so that the next one sees new limits. */
+  /** Ends a chunk of input, so that the next chunk sees any changed limits. */
   public void endChunk() {
     unlimited = null;
   }

@@ -36,15 +36,16 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Publishes for callers without an NSQ connection, such as HTTP requests, as directly as a
- * connection does. One actor receives the replies for all of them, because an actor per publish
- * would cost more than the publish itself.
+ * Publishes for callers without an NSQ connection, such as HTTP requests. Like a connection, it
+ * sends appends directly to the partition. One actor receives the replies for all callers, because
+ * an actor per publish would cost more than the publish itself.
  *
  * <pre>
  *   any thread ── Append ──► TopicPartition ── AppendReply ──► answers ──► future
  * </pre>
  *
- * <p>If no open partition accepts a publish immediately, it becomes a {@link WaitingPublish}.
+ * <p>If no open partition accepts a publish immediately, the publish becomes a {@link
+ * WaitingPublish}.
  */
 public final class Publisher {
 
@@ -115,12 +116,13 @@ public final class Publisher {
   }
 
   /**
-   * Admits and publishes messages. Those without a publisher, which are redriven, are not limited.
+   * Applies the rate limit and publishes messages. Redriven messages have no publisher, and are
+   * exempt from the limit.
    *
    * @param partition takes precedence over the key; see {@link TopicsProtocol.Publish}
-   * @param waiting neither {@code POSSIBLE} nor {@code BEGUN}, because a request cannot be held
-   * @return completes on the thread that receives the replies, or as the {@link Detour} does; fails
-   *     with a {@link PublishLimitException} or a {@link BrokerException}
+   * @param waiting neither {@code POSSIBLE} nor {@code BEGUN}, because a request cannot be delayed
+   * @return completes on the thread that receives the replies, or on the {@link Detour}'s thread;
+   *     fails with a {@link PublishLimitException} or a {@link BrokerException}
    */
   public CompletionStage<Published> publish(
       TopicName topic,
@@ -143,7 +145,7 @@ public final class Publisher {
             admission.sent(
                 topic, messages.metadata().headers(), messages.count(), messages.bodyBytes());
     FramedMessages sent = isLow ? messages.forOverflow() : messages;
-    if (traffic.find(topic) == null) { // it is registered when the topic opens
+    if (traffic.find(topic) == null) { // not tracked until the topic has opened
       return send(topic, key, partition, sent, cancellation)
           .whenComplete((published, failure) -> count.run());
     }
@@ -179,7 +181,8 @@ public final class Publisher {
   /** The index of the messages' partition, or {@link PartitionChoice#ANY}. */
   static int partition(OpenTopic topic, String key, int wanted, FramedMessages messages) {
     PublishOptions options = new PublishOptions(key, messages.metadata().key());
-    // Only a redrive may name the overflow, to return messages to where they were.
+    // Only a redrive may target the overflow explicitly, to return messages that came
+    // from there.
     boolean isAllowed =
         wanted != MessageId.OVERFLOW_PARTITION || messages.metadata().publisher().isEmpty();
     int normal =

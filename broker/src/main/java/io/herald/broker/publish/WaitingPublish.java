@@ -19,9 +19,9 @@ import io.herald.broker.request.Published;
 import java.time.Duration;
 
 /**
- * A publish without an NSQ connection that had to wait for its topic or partition, or that the
- * broker makes itself. Takes the place of the connection for an {@link AppendSender}, and stops
- * once there is an outcome. Nothing is durable.
+ * The actor for a publish without an NSQ connection: either one that has to wait for its topic or
+ * partition, or one that the broker makes itself. Drives an {@link AppendSender} as a connection
+ * would, and stops once there is an outcome. Has no durable state.
  */
 public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     implements AppendSender.Outcome {
@@ -31,7 +31,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
 
   private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
-  /** A minute, which is longer than any caller waits. */
+  /** One minute's worth of ticks, which is longer than any caller waits. */
   static final int TICKS_MAX = 600;
 
   private final TopicDirectory directory;
@@ -109,7 +109,10 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     sender.openFailed(publish.topic(), directory.notOpen(reason));
   }
 
-  /** A single append waits for one thing at a time, so no tick is scheduled twice. */
+  /**
+   * Schedules a tick if needed, or stops when done. The only append waits for one event at a time,
+   * so at most one tick is ever pending.
+   */
   private Behavior<Object> proceed() {
     if (sender.needsTick()) {
       getContext().scheduleOnce(TICK_INTERVAL, getContext().getSelf(), Tick.INSTANCE);
@@ -127,7 +130,10 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     publish.replyTo().tell(StatusReply.error(error));
   }
 
-  /** Starts over. Unlike a connection's append, these messages have one key and no successors. */
+  /**
+   * Restarts the publish. Unlike for a connection, this is safe because the messages share one key
+   * and no later appends follow them.
+   */
   @Override
   public void remapped() {
     topics.tell(publish);

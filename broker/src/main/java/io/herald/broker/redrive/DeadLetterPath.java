@@ -27,7 +27,7 @@ public final class DeadLetterPath {
   /** After visiting this many topics, the search assumes that there is no cycle. */
   private static final int TOPICS_MAX = 100;
 
-  /** A channel and its dead-letter topic; {@code before} is null for the first one. */
+  /** A channel and its dead-letter topic; {@code before} is null for the first step of a path. */
   private record Step(Step before, TopicName from, ChannelName channel, TopicName to) {
     String route() {
       return (before == null ? "" : before.route()) + from + "/" + channel + " to ";
@@ -46,9 +46,10 @@ public final class DeadLetterPath {
 
   /**
    * The path that takes a channel's dead letters back to its topic, such as {@code orders/billing
-   * to failed/mail to orders}; empty if they do not return.
+   * to failed/mail to orders}; empty if there is no such cycle.
    *
-   * @param deadLetterTopics the proposed setting by channel; all share one search
+   * @param deadLetterTopics the proposed dead-letter topic of each channel; one search covers them
+   *     all
    */
   public static CompletionStage<Optional<String>> findCycle(
       Broker broker, TopicName topic, Map<ChannelName, String> deadLetterTopics) {

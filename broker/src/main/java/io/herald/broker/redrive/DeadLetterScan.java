@@ -26,9 +26,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
 /**
- * One pass over the dead letters of a channel, partition by partition and oldest first. It holds
- * only one round of messages in memory. It ignores dead letters that arrive after its start,
- * because they may be messages that it has just redriven. Each instance runs once.
+ * One pass over the dead letters of a channel, partition by partition and oldest first. It reads
+ * them in rounds, with only one round in memory at a time. It ignores dead letters that arrive
+ * after its start, because they may be messages that it has just redriven. Each instance runs once.
  */
 public final class DeadLetterScan {
   private static final int ROUND_MAX = 250;
@@ -38,7 +38,10 @@ public final class DeadLetterScan {
 
   private static final long QUERY_BYTES_MAX = 64 << 20;
 
-  /** Maximum number of lost messages that are reported, and of unreadable ones. */
+  /**
+   * The maximum number of lost messages that are reported; the same limit applies to unreadable
+   * messages.
+   */
   private static final int LOST_MAX = 1000;
 
   /** Receives the dead letters that match, one call at a time. */
@@ -51,7 +54,7 @@ public final class DeadLetterScan {
      */
     boolean take(DeadLetter letter, StoredMessage message);
 
-    /** Whether to continue after all, although {@link #take} has returned false in this round. */
+    /** Whether to continue even though {@link #take} has returned false in this round. */
     default boolean wantsMore() {
       return false;
     }
@@ -88,7 +91,7 @@ public final class DeadLetterScan {
   private final ChannelName channel;
   private final DeadLetterFilter filter;
 
-  private final SortedMap<Integer, Long> ends = new TreeMap<>(); // of the remaining partitions
+  private final SortedMap<Integer, Long> ends = new TreeMap<>(); // end offsets of unread partitions
   private final List<Long> lost = new ArrayList<>();
   private final List<Long> unreadable = new ArrayList<>();
   private Visitor visitor;
@@ -139,8 +142,8 @@ public final class DeadLetterScan {
   }
 
   /**
-   * Asks all partitions for their positions; there are none until the first dead letter has created
-   * the topic and then its channel.
+   * Asks all partitions of the dead-letter topic for their positions. The result is empty until the
+   * first dead letter has created that topic and its channel.
    */
   private CompletionStage<SortedMap<Integer, DeadLettersRead>> locate(ConfigShown shown) {
     if (!shown.channels().contains(channel)) {
@@ -243,7 +246,10 @@ public final class DeadLetterScan {
     return visitor.take(letter.get(), message);
   }
 
-  /** Several channels may share a dead-letter topic. */
+  /**
+   * Whether the dead letter comes from this channel; several channels may share a dead-letter
+   * topic.
+   */
   private boolean isOwn(DeadLetter letter) {
     return letter.topic().equals(topic.value()) && letter.channel().equals(channel.value());
   }

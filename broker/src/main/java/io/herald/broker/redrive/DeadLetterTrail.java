@@ -34,16 +34,16 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Follows a message to its dead letter, and a dead letter to its redriven copy. Nothing links them
- * in that direction, so both steps are bounded searches: the dead letter names its message, and the
- * copy has a deduplication key that is derived from the dead letter.
+ * Follows a message to its dead letter, and a dead letter to its redriven copy. There are no
+ * forward links, so both steps are bounded searches: the dead letter contains the original
+ * message's ID, and the copy has a deduplication key that is derived from the dead letter.
  *
  * @param executor parses the dead letters, which takes too long for an event loop
  */
 public record DeadLetterTrail(Broker broker, Executor executor) {
   private static final long SCAN_BYTES = 64 << 20;
 
-  /** How much earlier a search starts, because the time is from another node's clock. */
+  /** A search starts this much earlier, because its start time comes from another node's clock. */
   private static final Duration MARGIN = Duration.ofSeconds(2);
 
   /**
@@ -58,7 +58,7 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
   public record Trail(
       TopicName topic, long id, DeadLetter letter, Optional<String> state, Optional<Long> copyId) {}
 
-  /** Finds the dead letter of a message in the topic that its channel is now configured with. */
+  /** Finds the dead letter of a message in the channel's current dead-letter topic. */
   public CompletionStage<Optional<Trail>> ofMessage(
       TopicName topic, ChannelName channel, StoredMessage message) {
     return ask(topic, new ShowConfig(), ConfigShown.class)
@@ -70,7 +70,7 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
               MessageFilter filter =
                   MessageFilter.containing(DeadLetter.jsonPrefix(topic, channel, message.id()));
               Instant from = message.publishedAt();
-              // The newest comes first, because a replayed message can fail again.
+              // Search newest first, because a replayed message can fail again.
               return either(
                       search(dead, PartitionRequest.ALL, filter, from, true),
                       () -> search(dead, PartitionRequest.ALL, filter, from, false))
@@ -118,7 +118,10 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
     return kept.word().equals(Outcome.REDRIVEN.word()) || kept.word().equals(Outcome.ENDED.word());
   }
 
-  /** Searches from the time of the redrive, if it is known, and else from that of the failure. */
+  /**
+   * Searches for the redriven copy, starting at the time of the redrive if that is known, and
+   * otherwise at the time of the failure.
+   */
   private CompletionStage<Optional<StoredMessage>> copy(
       TopicName dead, StoredMessage stored, DeadLetter letter, long redrivenMillis) {
     TopicName topic = new TopicName(letter.topic());
@@ -150,7 +153,7 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
         .exceptionally(failure -> Optional.empty());
   }
 
-  /** Checks the hit, because an older node ignores the filter. */
+  /** Verifies a search hit, because a node with an older version ignores the filter. */
   private static boolean isCopy(StoredMessage hit, DeadLetter letter) {
     return hit.audience().map(ChannelName::value).equals(Optional.of(letter.channel()))
         && hit.bodyBytes() == letter.failed().length;

@@ -111,7 +111,10 @@ public record ReadDeadLetters(
     return Math.max(waiting.next(), Math.min(skippedTo, waiting.end()));
   }
 
-  /** An evicted segment that cannot be read is tried once, not in every round. */
+  /**
+   * The end offset of the evicted segment that could not be read, or 0. Skipping to it avoids
+   * retrying that segment in every round.
+   */
   private static long unreadableTo(PartitionAccess access, List<Long> unreadable) {
     if (unreadable.isEmpty()) {
       return 0;
@@ -125,7 +128,7 @@ public record ReadDeadLetters(
   }
 
   /**
-   * Some dead letters of a partition.
+   * One round of dead letters from a partition.
    *
    * @param messages the messages, with their full bodies
    * @param lost offsets of the messages that are missing from the log
@@ -133,8 +136,8 @@ public record ReadDeadLetters(
    * @param next offset at which to continue
    * @param end the first offset that cannot be read yet
    * @param total number of unfinished messages in the partition
-   * @param room how many can be finished while an earlier one remains
-   * @param seeks those of the channel that holds the dead letters
+   * @param room how many dead letters can be finished while an earlier one remains unfinished
+   * @param seeks the seek history of the channel that contains the dead letters
    */
   public record DeadLettersRead(
       List<StoredMessage> messages,

@@ -28,10 +28,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Redrives dead letters to their source channel. It republishes them for that channel only and to
- * the partition they came from, unless their key has moved to another, and finishes the dead
- * letters once the messages are stored. A failure does not roll back the messages already redriven.
- * Each instance runs once.
+ * Redrives dead letters to their source channel. Each message is republished for that channel only,
+ * to its original partition unless its key has been remapped to another. The dead letters are
+ * finished once the messages are stored. A failure does not roll back the messages already
+ * redriven. Each instance runs once.
  *
  * <p>Each message has a deduplication key that is derived from its dead letter, so the source
  * partition stores it once, even if redrives overlap or are retried on other nodes. A message that
@@ -52,7 +52,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
   public record RedriveOutcome(
       TopicName deadLetterTopic, boolean isDryRun, long redriven, long left, boolean more) {}
 
-  /** A selected dead letter, and the message whose body it is. */
+  /** A selected dead letter, and the message in the dead-letter topic that contains it. */
   private record Selected(DeadLetter letter, StoredMessage message) {}
 
   private final Broker broker;
@@ -80,9 +80,9 @@ public final class Redrive implements DeadLetterScan.Visitor {
   }
 
   /**
-   * Redrives the dead letters that a scan of the same channel selects. If it has passed some that
-   * the archive does not return, it fails after the others, or before them if they must stay in
-   * order.
+   * Redrives the dead letters that a scan of the same channel selects. If some cannot be read from
+   * the archive, the request fails after redriving the others. For an ordered channel, it fails
+   * without redriving any further dead letters.
    */
   public CompletionStage<RedriveOutcome> run(DeadLetterScan letters, Cancellation ofCaller) {
     cancellation = ofCaller;
@@ -124,7 +124,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
       TopicName deadLetterTopic, int partition, DeadLettersRead round) {
     List<Selected> letters = List.copyOf(selected);
     selected.clear();
-    if (cancellation.isCanceled()) { // between rounds, so every stored message has been finished
+    if (cancellation.isCanceled()) { // safe here: all redriven dead letters are finished
       throw isDryRun || redriven == letters.size()
           ? Cancellation.error()
           : BrokerException.unknown("the client has left");
@@ -189,16 +189,19 @@ public final class Redrive implements DeadLetterScan.Visitor {
   }
 
   /**
-   * The deduplication key of a dead letter's copy. A dead letter that a seek or a new channel has
-   * brought back can be redriven again. No client can use the same key, because it contains control
-   * characters.
+   * The deduplication key of a dead letter's redriven copy. The key changes when a seek or a new
+   * channel brings the dead letter back, so that it can be redriven again. No client can use the
+   * same key, because it contains control characters.
    */
   static DedupKey key(TopicName deadLetterTopic, Seeks seeks, long letterId) {
     long generation = seeks.generation(MessageId.offset(letterId));
     return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation);
   }
 
-  /** Publishes a batch atomically or, if some of it is already stored, the rest one by one. */
+  /**
+   * Publishes a batch atomically. If part of it is already stored, publishes its messages one by
+   * one instead.
+   */
   private CompletionStage<Void> publish(Batch batch) {
     List<byte[]> bodies = batch.letters().stream().map(each -> each.letter().failed()).toList();
     return broker

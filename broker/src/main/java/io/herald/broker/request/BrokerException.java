@@ -36,7 +36,8 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     /** The request would discard unfinished messages. The message says how many. */
     CONFIRMATION_REQUIRED,
     /**
-     * The request needs the archive that the segments were uploaded to, and this is another one.
+     * The request needs the archive that the segments were uploaded to, but the node uses a
+     * different archive.
      */
     DIFFERENT_ARCHIVE,
     /** The message never existed or is no longer stored. */
@@ -69,7 +70,9 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return new BrokerException(Reason.TOPIC_NOT_FOUND, "no such topic");
   }
 
-  /** A topic with {@code count} partitions does not have this one. */
+  /**
+   * Creates the error for a partition that does not exist in a topic with {@code count} partitions.
+   */
   public static BrokerException noPartition(int partition, int count) {
     return new BrokerException(
         Reason.PARTITION_NOT_FOUND,

@@ -8,24 +8,27 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Signals to the work of one request that its client has left. Work that waits registers an action,
- * and work that runs in steps checks between them. Thread-safe.
+ * Tells the code that serves a request that its client has disconnected. Code that waits registers
+ * an action, and code that runs in steps checks between the steps. Thread-safe.
  */
 public final class Cancellation {
   /** For work that must complete, or that has no client. It ignores all signals. */
   public static final Cancellation NONE = new Cancellation();
 
   /**
-   * How long a publish waits for its topic to open regardless of its client. Scripts publish to a
-   * new topic and close without reading the reply, which works with nsqd.
+   * How long a publish keeps waiting for its topic to open, even if its client has disconnected.
+   * Scripts publish to a new topic and close the connection without reading the reply, which works
+   * with nsqd.
    */
   public static final Duration TOPIC_GRACE = Duration.ofSeconds(10);
 
   /** What is known about the client. */
   public enum Signal {
-    /** It has closed or half-closed its connection, so nothing may be held for it any longer. */
+    /**
+     * The client has closed or half-closed its connection, so its request must not wait any longer.
+     */
     INPUT_ENDED,
-    /** It cannot receive a response. Implies {@link #INPUT_ENDED}. */
+    /** The client cannot receive a response. Implies {@link #INPUT_ENDED}. */
     CLOSED
   }
 
@@ -54,7 +57,7 @@ public final class Cancellation {
     signal(Signal.CLOSED);
   }
 
-  /** Runs the actions that wait for this signal on the calling thread. Idempotent. */
+  /** Gives a signal, and runs the actions registered for it on the calling thread. Idempotent. */
   public void signal(Signal signal) {
     if (!equals(NONE)) {
       takeDue(signal).forEach(Runnable::run);
@@ -72,7 +75,10 @@ public final class Cancellation {
     return due;
   }
 
-  /** Runs an action once, now or when the signal is given. It must not block. */
+  /**
+   * Runs an action once the signal is given, or immediately if it already has been. The action must
+   * not block.
+   */
   public void on(Signal signal, Runnable action) {
     if (!equals(NONE) && !tryAdd(signal, action)) {
       action.run();

@@ -21,11 +21,11 @@ public interface Change extends TopicRequest {
   }
 
   /**
-   * Waits until a partition has opened these channels. It opens durable ones because the topic
-   * lists them, and ephemeral ones because of this request.
+   * Waits until a partition has opened these channels. The partition opens durable channels when
+   * the topic's state lists them; only ephemeral channels are opened by this request.
    *
    * @param from see {@link Reconfiguration.CreateChannel}
-   * @param partition {@link PartitionRequest#ALL}, or the one that a consumer has named
+   * @param partition {@link PartitionRequest#ALL}, or the partition that a consumer has requested
    */
   record OpenChannels(Set<ChannelName> channels, List<PartitionOffset> from, int partition)
       implements PartitionRequest, Change {
@@ -78,7 +78,7 @@ public interface Change extends TopicRequest {
             partition.visit(
                 name, replyTo, (channel, emptied) -> channel.empty(tail, emptied::complete)));
       }
-      parts.add(partition.dropHeld()); // last, or the channels would deliver them
+      parts.add(partition.dropHeld()); // last, or the channels would deliver these messages
       partition.when(
           CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
           replyTo,

@@ -37,7 +37,9 @@ public interface ChannelAccess {
   /** The first offset that the channel may not read. */
   long readableTo();
 
-  /** Counts the messages between offsets. */
+  /**
+   * The offset gaps left by restores, which are needed to count the messages between two offsets.
+   */
   Restores restores();
 
   /** Unread messages that are known to be deferred. The log may contain more of them. */
@@ -67,8 +69,8 @@ public interface ChannelAccess {
   void stored(Consumer<StoredCursor> then);
 
   /**
-   * Drops all readable messages, and the held ones below {@code heldTo}. {@code done} runs once the
-   * change is persisted.
+   * Drops all readable messages, and the messages below {@code heldTo} that are still blocked from
+   * delivery. {@code done} runs once the change is persisted.
    */
   void empty(long heldTo, Consumer<StatusReply<Done>> done);
 
@@ -98,9 +100,9 @@ public interface ChannelAccess {
       List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> refused);
 
   /**
-   * Settles a message.
+   * Finishes, requeues or touches a message.
    *
-   * @param holder the connectionless client
+   * @param holder the token of the connectionless client
    * @param kind see {@link Settlement}
    * @return false if the message is not in flight to that client
    */

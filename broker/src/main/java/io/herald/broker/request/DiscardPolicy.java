@@ -4,11 +4,11 @@ import io.herald.broker.request.BrokerException.Reason;
 
 /** What an operation does if it would discard unfinished messages. */
 public enum DiscardPolicy {
-  /** It only reports its effect, and changes nothing. */
+  /** The operation only reports its effect, and changes nothing. */
   DRY_RUN,
-  /** It fails and changes nothing. */
+  /** The operation fails and changes nothing. */
   REFUSE,
-  /** It discards them, because the caller has confirmed that. */
+  /** The operation discards the messages, because the caller has confirmed it. */
   CONFIRMED;
 
   /**

@@ -39,7 +39,9 @@ public record FailMessages(
     String reason,
     boolean isDeadLetterDenied)
     implements ChannelRequest, Change {
-  /** Stands for whichever TCP consumer holds the message. No receipt contains this value. */
+  /**
+   * Stands for whichever TCP consumer has the message in flight. No receipt contains this value.
+   */
   public static final long TCP_CONSUMER = -1;
 
   public boolean isDead() {
@@ -80,7 +82,10 @@ public record FailMessages(
     access.fail(this, offsets -> replyTo.answer(settled(Set.copyOf(offsets))), replyTo::refuse);
   }
 
-  /** Consumers see the publisher's timestamp, if there is one, and a peek shows the broker's. */
+  /**
+   * Accepts either timestamp: consumers see the publisher's, if there is one, whereas a peek shows
+   * the broker's.
+   */
   private boolean hasTimestamp(MessageBatch batch, long offset) {
     int position = batch.position(offset);
     return batch.deliveredNanos(offset, position) == timestampNanos

@@ -7,12 +7,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The offsets at which an import from nsqd has stored the backlog of each channel. They keep those
- * messages out of the other channels' counts after a restart. Delivery does not depend on them,
- * because each batch names its channel.
+ * The offset ranges in which an import from nsqd has stored the backlog of each channel. They are
+ * used to exclude those messages from the other channels' counts after a restart. Delivery does not
+ * depend on them, because each batch names its channel.
  *
- * <p>They are stored with the topic's settings but hidden from users, as {@code imported-FROM=TO
- * CHANNEL}. With one name for each range, several nodes can import into a topic at the same time.
+ * <p>The ranges are stored as hidden topic settings of the form {@code imported-FROM=TO CHANNEL}.
+ * Each range is a separate setting, so several nodes can import into a topic at the same time.
  */
 public final class ImportedRanges {
   /** The partition that receives imported messages. */
@@ -34,7 +34,7 @@ public final class ImportedRanges {
     return values;
   }
 
-  /** Whether a name among a topic's settings is that of a range. */
+  /** Whether the topic setting with this name is an imported range. */
   public static boolean isRange(String name) {
     return name.startsWith(PREFIX);
   }

@@ -24,7 +24,8 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
   public record Destination(int partition, long offset, Direction direction) {}
 
   /**
-   * This request for a log that now starts at an offset; only a rewind to its start follows that.
+   * Adjusts this request for a log that now starts at {@code first}. Only a rewind to the start of
+   * the log is affected.
    */
   public MoveChannel startingAt(long first) {
     return to.direction() == Direction.BACKWARD && to.offset() < first
@@ -39,7 +40,7 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
     if (policy == DiscardPolicy.DRY_RUN) {
       replyTo.answer(effect);
     } else if (policy == DiscardPolicy.REFUSE && effect.skipped() > 0) {
-      // The caller has just counted none.
+      // The caller's dry run has just found that no messages would be skipped.
       replyTo.refuse(Reason.NOT_AVAILABLE, "the channel was moved in the meantime; try again");
     } else {
       access.seek(seek, replyTo::answer, replyTo::refuse);

@@ -71,7 +71,8 @@ public final class OrderingRules {
   }
 
   /**
-   * The limits of a channel's ordering, as sentences for the operator who has just set it.
+   * Warnings about the limitations of a channel's ordering, for the operator who has just
+   * configured it.
    *
    * @param hasIndependentNodes whether other nodes may store their own part of the topic
    */

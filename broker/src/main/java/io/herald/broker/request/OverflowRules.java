@@ -9,17 +9,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * When a topic gets its overflow partition. Normal messages overtake those in the overflow, so a
- * topic cannot have both an overflow and an order. The partition remains when the setting is
- * changed back, because it may hold messages.
+ * Decides when a topic gets its overflow partition. Normal messages overtake those in the overflow,
+ * so a topic with an overflow cannot use ordering. The partition remains when the setting is
+ * changed back, because it may contain messages.
  */
 final class OverflowRules {
   private OverflowRules() {}
 
   /**
-   * Completes a change of settings.
+   * Adds the overflow to a settings change if necessary.
    *
-   * @return the events, followed by the one that adds the overflow if they call for it
+   * @return the events, followed by an event that adds the overflow if the new settings require it
    * @throws BrokerException with the reason INVALID, if the topic would be ordered and have an
    *     overflow
    */

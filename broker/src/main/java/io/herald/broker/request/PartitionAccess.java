@@ -34,11 +34,14 @@ public interface PartitionAccess {
   /** The offset of the next message. */
   long tail();
 
-  /** Counts the messages between offsets. */
+  /**
+   * The offset gaps left by restores, which are needed to count the messages between two offsets.
+   */
   Restores restores();
 
   /**
-   * The first offset that the channels may not read: less than the tail while messages are held.
+   * The first offset that the channels may not read. It is below the tail while messages are
+   * blocked from delivery, for example because the topic is paused.
    */
   long releasedTo();
 
@@ -55,9 +58,10 @@ public interface PartitionAccess {
   TopicState topic();
 
   /**
-   * Opens those of the channels that are ephemeral and missing, and waits for the others.
+   * Opens the given ephemeral channels if they do not exist, and waits for the other channels to
+   * open.
    *
-   * @param from their first offset in each partition; empty = the next message
+   * @param from the channels' first offset in each partition; empty = the next message
    */
   void open(Set<ChannelName> channels, List<PartitionOffset> from, ReplyTarget replyTo);
 
@@ -66,25 +70,29 @@ public interface PartitionAccess {
    */
   void close(ChannelName channel, ReplyTarget replyTo);
 
-  /** Drops the messages that a paused topic holds; completes once the change is persisted. */
+  /**
+   * Drops the messages that a paused topic has not released to its channels; completes once the
+   * change is persisted.
+   */
   CompletableFuture<StatusReply<Done>> dropHeld();
 
   /** Runs a task in a channel, or replies with an error if the channel does not exist. */
   void ask(ChannelTask task, ReplyTarget replyTo);
 
   /**
-   * The batch that holds this offset, from memory or with one read of the store; empty if it is not
-   * stored. Completes on any thread, so continue with {@link #when}.
+   * The batch that contains this offset, from memory or with one read of the store; empty if it is
+   * not stored. Completes on any thread, so continue with {@link #when}.
    */
   default CompletionStage<Optional<MessageBatch>> read(long offset) {
     return readFrom(offset).thenApply(next -> next.batch().filter(found -> found.contains(offset)));
   }
 
   /**
-   * What follows an offset.
+   * The result of reading from an offset.
    *
-   * @param missingTo no message is stored from the requested offset up to this one
-   * @param batch holds the requested offset or, if it is missing, may start at {@code missingTo}
+   * @param missingTo the end of the missing range that starts at the requested offset, if any
+   * @param batch contains the requested offset or, if that is missing, may start at {@code
+   *     missingTo}
    */
   record NextBatch(long missingTo, Optional<MessageBatch> batch) {
     public static NextBatch of(MessageBatch batch) {
@@ -111,12 +119,14 @@ public interface PartitionAccess {
       Duration limit, boolean readsAll, Cancellation cancellation);
 
   /**
-   * Finds the segments that are neither archived nor complete in the store. It checks no further
-   * ones after the limit, and starts with those that a read has found incomplete.
+   * Finds the segments that are neither archived nor complete in the store. Starts with the
+   * segments that a read has found incomplete, and stops checking when the time limit expires.
    */
   CompletionStage<List<MissingSegment>> findMissingSegments(Duration limit);
 
-  /** Stores that messages are lost. Channels skip them before they handle any later request. */
+  /**
+   * Durably records that messages are lost. Channels skip them before handling any later request.
+   */
   void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done);
 
   /** The partition's retained messages, readable from any thread. Ephemeral topics have none. */

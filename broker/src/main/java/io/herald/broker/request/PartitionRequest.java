@@ -30,7 +30,10 @@ public interface PartitionRequest extends TopicRequest {
     return this;
   }
 
-  /** Cancels the running query that has the same reply address. Only that query replies. */
+  /**
+   * Cancels the running query that has the same reply address. The canceled query replies; this
+   * request does not.
+   */
   record Cancel(int partition) implements PartitionRequest {
     @Override
     public void handle(PartitionAccess access, ReplyTarget replyTo) {

@@ -15,7 +15,6 @@ import java.util.function.Function;
  */
 public record PartitionResults(SortedMap<Integer, PartitionResult> byPartition) {
 
-  /** Copies the map, so that the record is immutable. */
   public PartitionResults {
     byPartition = Collections.unmodifiableSortedMap(new TreeMap<>(byPartition));
   }

@@ -37,7 +37,10 @@ public interface Reconfiguration extends Change, Retryable {
     return new OpenChannels(Set.of());
   }
 
-  /** Pauses or unpauses a topic. An unpause also overrides a pause that it may still inherit. */
+  /**
+   * Pauses or unpauses a topic. Unpausing also prevents the topic from later inheriting a pause
+   * from other nodes.
+   */
   record PauseTopic(boolean paused) implements Reconfiguration {
     @Override
     public List<TopicEvent> events(TopicState topic) {
@@ -50,7 +53,7 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Changes settings of a topic or of one of its channels. Ephemeral channels cannot have any.
+   * Changes settings of a topic or of one of its channels. Ephemeral channels cannot have settings.
    *
    * @param channel empty = the topic itself
    * @param values valid values by name; an empty string removes the setting
@@ -170,7 +173,10 @@ public interface Reconfiguration extends Change, Retryable {
       return from.isEmpty();
     }
 
-    /** The consumers of an existing channel must reach the remaining partitions. */
+    /**
+     * Without start offsets, only partition 0 is required, so that the consumers of an existing
+     * channel can reach the remaining partitions while others are unavailable.
+     */
     @Override
     public int[] requiredPartitions(TopicSpec topic) {
       return from.isEmpty() ? new int[] {0} : topic.indexes();
@@ -184,10 +190,11 @@ public interface Reconfiguration extends Change, Retryable {
 
   /**
    * Gives a topic the channels, settings and pauses that it has on other servers. A value applies
-   * only once, and only if the setting is unset, so a retry undoes no change by an operator.
+   * only once, and only if the setting is unset, so a retry cannot undo an operator's change.
    *
-   * @param channels durable channels, which may exist already; the values of others are ignored
-   * @param keepsHold false ends {@link TopicSettings#holdsDelivery}
+   * @param channels durable channels, which may exist already; values for other channels are
+   *     ignored
+   * @param keepsHold false unblocks delivery; see {@link TopicSettings#holdsDelivery}
    */
   record AdoptChannels(
       TopicName name, Set<ChannelName> channels, List<Value> values, boolean keepsHold)
@@ -266,8 +273,8 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Deletes a channel with all its state and disconnects its consumers. An ephemeral one stays
-   * paused until it has closed.
+   * Deletes a channel with all its state and disconnects its consumers. A paused ephemeral channel
+   * stays paused until it has closed.
    */
   record DeleteChannel(ChannelName channel) implements Reconfiguration {
     @Override
@@ -282,7 +289,7 @@ public interface Reconfiguration extends Change, Retryable {
       return !channel.isEphemeral() && !topic.channels().contains(channel);
     }
 
-    /** A late duplicate could delete a new channel with the same name. */
+    /** Not retryable, because a late duplicate could delete a new channel with the same name. */
     @Override
     public boolean isRetryable() {
       return false;
@@ -295,16 +302,16 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Pauses or unpauses a channel. The topic stores this with the channel's settings, so a partition
-   * that is added or restarted knows it before it delivers. The pause of an ephemeral channel ends
-   * when no partition has the channel.
+   * Pauses or unpauses a channel. The topic stores the pause with the channel's settings, so a new
+   * or restarted partition knows about it before delivering anything. The pause of an ephemeral
+   * channel ends when no partition has the channel.
    */
   record PauseChannel(ChannelName channel, boolean paused) implements Reconfiguration {
     /** The event that stores the paused state of a channel. */
     public static TopicEvent event(ChannelName channel, boolean paused) {
       Map<String, String> values = new TreeMap<>(ChannelSettings.pausing(paused));
       if (channel.isEphemeral() && !paused) {
-        values.replaceAll((name, value) -> ""); // nothing must outlive the channel
+        values.replaceAll((name, value) -> ""); // the setting must not outlive the channel
       }
       return new TopicEvent.ChannelConfigured(channel, SettingValues.of(values));
     }

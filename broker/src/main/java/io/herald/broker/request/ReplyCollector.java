@@ -22,15 +22,16 @@ import java.util.function.Supplier;
 /**
  * Combines the replies from a topic's partitions into one result, and reports the partitions that
  * time out. If any partition rejects the request, the result is the error from the lowest-numbered
- * one. A missing channel is an error only if no partition has it, because an ephemeral channel need
- * not exist in every partition.
+ * such partition. A missing channel is an error only if no partition has it, because an ephemeral
+ * channel need not exist in every partition.
  *
  * <p>If a change fails, the error states whether nothing was stored or the outcome is unknown. It
  * is unknown if a reply is missing, or if the topic or another partition has already applied its
  * part.
  *
- * <p>A {@linkplain TopicRequest#isConditional conditional} request is sent again whenever the topic
- * reports another version, so its first attempt only asks for that version.
+ * <p>A {@linkplain TopicRequest#isConditional conditional} request is resent whenever the topic
+ * reports a different version. The first attempt carries no version, so it only serves to learn the
+ * current version.
  */
 public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   private enum Timer {
@@ -50,7 +51,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
 
   /** Sends the request. It is never called after the collector has answered. */
   public interface Sender {
-    /** Sends one attempt; {@code version} is the last that the topic has reported. */
+    /** Sends one attempt; {@code version} is the latest version that the topic has reported. */
     void send(ActorRef<PartitionReply> collector, TopicVersion version);
   }
 
@@ -88,7 +89,8 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
    * Creates a collector, which sends one request.
    *
    * @param retry empty if the request must not be repeated
-   * @param unavailable why it has become pointless to wait; empty if it has not
+   * @param unavailable supplies a reason to stop waiting early; empty while a reply is still
+   *     possible
    */
   public static Behavior<PartitionReply> create(
       boolean isChange,
@@ -136,7 +138,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
       send();
     } else if (message instanceof Expected told) {
       expected = told;
-      mayTopicHaveStored |= told.isStored(); // a retry has nothing more to store
+      mayTopicHaveStored |= told.isStored(); // sticky, because a retry reports false
     } else if (message instanceof Answered answered) {
       answers.putIfAbsent(answered.partition(), answered.answer());
       refusals.remove(answered.partition()); // it succeeded on retry
@@ -158,7 +160,10 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
     sender.send(getContext().getSelf().narrow(), version);
   }
 
-  /** NOT_AVAILABLE can also stand for one unreachable partition, while others apply the change. */
+  /**
+   * Handles a rejection by the topic. NOT_AVAILABLE can also mean that one partition is unreachable
+   * while the others apply the change, so the change may have been stored.
+   */
   private Behavior<Object> onRefusedByTopic(BrokerException reason) {
     boolean isUndelivered = reason.reason() == Reason.NOT_AVAILABLE;
     mayTopicHaveStored |= isUndelivered && !version.equals(TopicVersion.UNKNOWN);

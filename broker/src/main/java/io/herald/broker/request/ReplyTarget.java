@@ -26,7 +26,7 @@ public final class ReplyTarget {
     return replyTo;
   }
 
-  /** Canceled when the client of a query has left. */
+  /** Signals that the client of a query has disconnected. */
   public Cancellation cancellation() {
     return cancellation;
   }

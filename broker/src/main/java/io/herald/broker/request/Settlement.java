@@ -32,8 +32,8 @@ public final class Settlement {
   public static final byte READY_ANSWERED = 4;
 
   /**
-   * A special RDY that has the effect of 0: the client is ready, but other partitions have all of
-   * its ready count.
+   * A special RDY value that acts like 0: the client is ready, but its whole ready count is
+   * assigned to other partitions.
    */
   public static final int ELSEWHERE = -1;
 

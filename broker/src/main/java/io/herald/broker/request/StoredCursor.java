@@ -6,8 +6,8 @@ import java.util.Optional;
 /**
  * The stored state of a channel on one partition.
  *
- * @param cursor empty if nothing is ever stored, or it could not be read
- * @param isCurrent whether it contains all changes
+ * @param cursor empty if the channel never stores a cursor, or if the cursor could not be read
+ * @param isCurrent whether the stored cursor includes all in-memory changes
  */
 public record StoredCursor(boolean isKnown, Optional<CursorState> cursor, boolean isCurrent) {
   /** The cursor of a channel that stores nothing. */

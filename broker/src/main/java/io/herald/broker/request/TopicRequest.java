@@ -15,8 +15,9 @@ import java.util.stream.IntStream;
  */
 public interface TopicRequest extends NodeMessage {
   /**
-   * The events of a request that could affect newer messages if it arrived late. They only raise
-   * the revision, so that the topic and its partitions reject all earlier attempts.
+   * The events for a request that could affect newer messages if it arrived late. They change
+   * nothing except the topic's revision, so that the topic and its partitions reject all earlier
+   * attempts.
    */
   List<TopicEvent> FENCE = List.of(new TopicEvent.TopicConfigured(SettingValues.NONE));
 
@@ -34,7 +35,10 @@ public interface TopicRequest extends NodeMessage {
     return List.of();
   }
 
-  /** Whether the request keeps its topic from being passivated for the idle timeout. */
+  /**
+   * Whether the request counts as use of its topic, which restarts the idle timeout for
+   * passivation.
+   */
   default boolean isUse() {
     return true;
   }
@@ -47,9 +51,10 @@ public interface TopicRequest extends NodeMessage {
   }
 
   /**
-   * Whether the request applies only to the {@link TopicVersion} that its sender has seen while the
+   * Whether the request applies only to the {@link TopicVersion} that its sender saw while the
    * caller was still waiting. A late attempt then cannot affect a topic or channel that was created
-   * afterward. Changes are exempt only if they merely add something, or name one delivery.
+   * afterward. A change may be unconditional only if it merely adds something, or refers to one
+   * specific delivery.
    */
   default boolean isConditional() {
     return isChange();
@@ -72,6 +77,9 @@ public interface TopicRequest extends NodeMessage {
     return IntStream.of(inPartitions().partitionsIn(topic)).filter(topic::has).toArray();
   }
 
-  /** The request for the partitions, which have the resulting state of the topic by then. */
+  /**
+   * The request that is forwarded to the partitions. They handle it only once they have the topic's
+   * resulting state.
+   */
   PartitionRequest inPartitions();
 }

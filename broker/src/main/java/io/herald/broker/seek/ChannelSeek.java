@@ -35,7 +35,8 @@ public final class ChannelSeek {
   }
 
   /**
-   * Seeks a channel; returns a {@link SeekResult} for each partition. A rewind finishes no message.
+   * Seeks a channel; returns a {@link SeekResult} for each partition. A rewind never marks a
+   * message as finished.
    *
    * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}. Partition 0
    *     includes the overflow, as it does for consumers, unless the target is an offset
@@ -70,7 +71,10 @@ public final class ChannelSeek {
     return results.as(SeekResult.class).values().stream().mapToLong(SeekResult::skipped).sum();
   }
 
-  /** The {@link Position} in each partition that {@link #seek} would move; fails as it would. */
+  /**
+   * Returns the {@link Position} that {@link #seek} would move to in each partition, and fails if
+   * that seek would fail.
+   */
   public CompletionStage<PartitionResults> check(
       TopicName topic, SeekTarget target, int partition) {
     return find(topic, target, partition).thenApply(Found::answers);
@@ -99,7 +103,10 @@ public final class ChannelSeek {
   }
 
   private record Found(List<Destination> destinations, PartitionResults answers) {
-    /** The beginning is offset 0, because it can move until the channel has been created. */
+    /**
+     * The start offsets for a new channel. The beginning of the log is passed as offset 0, because
+     * the first retained offset can advance before the channel is created.
+     */
     List<PartitionOffset> offsets() {
       return destinations.stream()
           .map(

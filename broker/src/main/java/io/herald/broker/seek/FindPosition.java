@@ -37,7 +37,7 @@ public record FindPosition(SeekTarget target, int partition)
       replyTo.refuse(Reason.INVALID, "topic: ephemeral topics have no retained messages");
       return;
     }
-    // The first channel may start at any message, including those held back for it.
+    // The first channel may start at any message, including those retained for it.
     boolean awaitsChannel = access.channels().isEmpty() && !access.topic().paused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();
@@ -67,7 +67,10 @@ public record FindPosition(SeekTarget target, int partition)
                                 heldBelow.applyAsLong(offset))));
   }
 
-  /** It is needed only to tell whether a timestamp is before the retained range. */
+  /**
+   * The publish time of the first retained message. It is required only to tell whether a timestamp
+   * is before the retained range, and is otherwise best effort.
+   */
   private CompletionStage<Optional<Instant>> firstTime(
       PartitionHistory history, long first, long offset, long end) {
     return first < end && (target.kind() != SeekTarget.Kind.TIME || offset > first)

@@ -29,7 +29,10 @@ public record SeekChannel(
     return policy != DiscardPolicy.DRY_RUN;
   }
 
-  /** Rejects the whole seek before any partition has moved, if it would miss a new one. */
+  /**
+   * Rejects the whole seek before any partition has moved, if a partition has been added since the
+   * destinations were resolved.
+   */
   @Override
   public List<TopicEvent> events(TopicState topic) {
     if (partition == ALL && topic.spec().indexes().length != destinations.size()) {

@@ -20,7 +20,7 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     END,
     /** The offset {@code value}, in each partition. */
     OFFSET,
-    /** After the first {@code value} messages ever published to a partition. */
+    /** The position after the first {@code value} messages ever published to a partition. */
     COUNT,
     /** The last {@code value} messages of each partition. */
     LAST,

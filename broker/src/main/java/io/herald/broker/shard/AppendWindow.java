@@ -14,8 +14,9 @@ import java.util.function.Consumer;
 
 /**
  * Queues appends for a partition on another node. A {@link SendWindow} limits the in-flight
- * appends, and the rest wait in order. Their publishers hold the memory for all of them. Each
- * append gets exactly one reply, either from the partition or when its deadline expires.
+ * appends, and the rest wait in order. The memory for all of them stays charged to their
+ * publishers. Each append gets exactly one reply, either from the partition or when its deadline
+ * expires.
  */
 final class AppendWindow {
   private final RemoteSettings settings;
@@ -28,7 +29,9 @@ final class AppendWindow {
   private long sentBytes;
   private long lastToken;
 
-  /** The first token that the partition rejected. It writes none of the later appends. */
+  /**
+   * The first token that the partition rejected. The partition writes none of the later appends.
+   */
   private long firstRejectedToken = Long.MAX_VALUE;
 
   private record Outstanding(Append append, long deadlineNanos) {
@@ -37,12 +40,17 @@ final class AppendWindow {
     }
   }
 
-  /** The size of an append, which also covers its publisher and keys in a message. */
+  /**
+   * The size of an append, plus an allowance for the publisher name and keys that are sent with it.
+   */
   static int bytesOf(Append append) {
     return append.sizeBytes() + AppendSender.APPEND_BYTES;
   }
 
-  /** The partition's replies to {@code answers} must be passed to {@link #answered}. */
+  /**
+   * Creates a window. The caller must pass the partition's replies, which {@code answers} receives,
+   * to {@link #answered}.
+   */
   AppendWindow(RemoteSettings settings, ActorRef<AppendReply> answers, Consumer<Append> sender) {
     this.answers = answers;
     this.settings = settings;
@@ -110,9 +118,9 @@ final class AppendWindow {
   }
 
   /**
-   * Called when the partition has stopped on that node. Appends that it cannot have written are
-   * returned, to be retried at its new location. For the others, the outcome is unknown, unless the
-   * topic has been deleted with whatever they stored.
+   * Called when the partition has stopped on the remote node. Appends that it cannot have written
+   * are returned, to be retried at its new location. For the others, the outcome is unknown. If the
+   * topic has been deleted, all appends are returned, because anything they stored is gone too.
    */
   void partitionGone(boolean isDeleted, String reason) {
     sent.forEach(

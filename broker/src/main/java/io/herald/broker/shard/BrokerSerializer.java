@@ -78,8 +78,8 @@ public final class BrokerSerializer extends SerializerWithStringManifest
   }
 
   /**
-   * Throws BufferOverflowException if the message exceeds the buffer, as Akka expects. That applies
-   * before compression, so the limit does not depend on the content.
+   * Throws BufferOverflowException if the message exceeds the buffer, as Akka expects. The check
+   * uses the uncompressed size, so the limit does not depend on the content.
    */
   @Override
   public void toBinary(Object message, ByteBuffer out) {

@@ -13,8 +13,8 @@ import java.util.function.Consumer;
  * skew, and suspends expiry on this node while most other clocks differ by more than {@link
  * NodeClock#ERROR_MAX}. Thread-safe.
  *
- * <p>A delayed message makes its sender's clock seem behind, but never ahead. A clock is therefore
- * reported as behind only if its node also finds this one's ahead.
+ * <p>A delayed message makes its sender's clock seem behind, but never ahead. A peer's clock is
+ * therefore reported as behind only if that peer also finds this node's clock ahead.
  */
 final class ClockSkew {
   private static final long WARN_FROM_MILLIS = 5_000;
@@ -30,7 +30,10 @@ final class ClockSkew {
     this.warnings = warnings;
   }
 
-  /** By how many milliseconds a node's clock is at least ahead of this one's; 0 if it is not. */
+  /**
+   * A lower bound on how many milliseconds a peer's clock is ahead of this node's; 0 if it is not
+   * ahead.
+   */
   synchronized long leadMillis(String address) {
     Peer peer = peers.get(address);
     return peer == null ? 0 : Math.max(0, peer.skewMillis());
@@ -39,7 +42,7 @@ final class ClockSkew {
   /**
    * Records another node's timestamp, in milliseconds since the epoch.
    *
-   * @param ownLeadMillis that node's {@link #leadMillis} for this one
+   * @param ownLeadMillis how far the sender finds this node's clock ahead; see {@link #leadMillis}
    */
   synchronized void recordTimestamp(String address, long sentMillis, long ownLeadMillis) {
     long apparent = sentMillis - NodeClock.millis();

@@ -12,8 +12,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Completes the state of a topic whose log in the embedded store is damaged. A channel may be
- * missing because its creation was skipped, and the partitions would take that for a deletion.
+ * Repairs the state of a topic whose log in the embedded store is damaged. A channel may be missing
+ * because recovery skipped its creation event, and the partitions would interpret that as a
+ * deletion.
  */
 final class DamagedTopic {
   private DamagedTopic() {}
@@ -24,7 +25,7 @@ final class DamagedTopic {
         && shared.eventWriter().filter(store -> store.hasSkippedEvents(id)).isPresent();
   }
 
-  /** The state with all channels in the manifests. */
+  /** The stored state, plus all channels that the partitions' manifests list. */
   static CompletionStage<TopicState> repair(Shards shards, TopicName name, TopicState stored) {
     CompletionStage<TopicState> state = CompletableFuture.completedStage(stored);
     for (int index : stored.spec().indexes()) {
@@ -41,7 +42,8 @@ final class DamagedTopic {
         state = state.apply(new TopicEvent.ChannelCreated(channel));
       }
     }
-    // The revision counts the events, and one below a channel's origin would delete it later.
+    // The revision counts events, so lost events lower it. A revision below the one at
+    // which a channel was created would later cause that channel's deletion.
     return state.revision() < manifest.revision()
         ? state.recoveredAt(NodeClock.millis(), state.spec())
         : state;

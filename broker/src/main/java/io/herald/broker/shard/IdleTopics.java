@@ -23,22 +23,27 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Passivates topics before their idle timeout: after the loader has started them, and before a
- * planned transfer. Also finds the passivated ones that must start. Thread-safe.
+ * Passivates topics early, without waiting for their idle timeout: right after the loader has
+ * started them, and before a planned leadership transfer. Also finds the passivated topics that
+ * must start again. Thread-safe.
  */
 final class IdleTopics implements TopicLoader.Activity {
-  /** So few running partitions neither delay a transfer nor use much memory. */
+  /** Up to this many running partitions neither delay a transfer nor use much memory. */
   static final int FEW = 64;
 
   private static final int AT_ONCE = 32;
   private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(1);
 
   /**
-   * After an election, the topics with waiting clients have the CPU to themselves for this long.
+   * After an election, background loading is delayed this long, so that topics with waiting clients
+   * get the CPU first.
    */
   private static final Duration HEAD_START = Duration.ofSeconds(3);
 
-  /** Leaves a stopping node enough time for the transfers themselves. */
+  /**
+   * Time limit for preparing a transfer, which leaves a stopping node enough time for the transfers
+   * themselves.
+   */
   private static final Duration PREPARATION_MAX = Duration.ofSeconds(6);
 
   /** The idle timeout is divided by this when topics are passivated early. */
@@ -105,7 +110,10 @@ final class IdleTopics implements TopicLoader.Activity {
     return shared.activity().count() > FEW;
   }
 
-  /** A few topics keep running after an election, because their consumers are likely to return. */
+  /**
+   * Passivates a topic that the loader has started, if it is idle. After an election, a node with
+   * few partitions keeps them running, because their consumers are likely to return.
+   */
   @Override
   public CompletionStage<?> started(TopicName topic, boolean isDue) {
     return isDue || areMany()
@@ -114,8 +122,7 @@ final class IdleTopics implements TopicLoader.Activity {
   }
 
   /**
-   * Stops the unused topics of the selected partitions, while those in use are still served. Never
-   * fails.
+   * Stops the unused topics of the selected partitions; topics in use keep running. Never fails.
    */
   CompletionStage<Done> prepareTransfer(Predicate<TopicOrPartition> isMoving) {
     var prepared =

@@ -34,7 +34,7 @@ public final class MetricsBroadcaster {
    * @param node the name of the node's metrics history
    * @param address the node's address, for logging
    * @param sentMillis the sender's clock, in milliseconds since the epoch
-   * @param leadMillis how far the receiver's clock is at least ahead of the sender's
+   * @param leadMillis a lower bound on how far the receiver's clock is ahead of the sender's
    */
   record NodeSample(
       String node, MetricsSample step, String address, long sentMillis, long leadMillis)

@@ -56,7 +56,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   /**
    * Forwards a command to the partition as soon as it is ready.
    *
-   * @param incarnation the topic's incarnation; the command is rejected in any other
+   * @param incarnation the topic's incarnation; the command is rejected if the partition belongs to
+   *     a different incarnation
    */
   public record Forward(long incarnation, PartitionProtocol.Command command)
       implements Command, NodeMessage {}
@@ -72,11 +73,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
    *
    * @param topic the latest state that a running partition has received; otherwise {@link
    *     TopicState#NONE}
-   * @param revision of the topic when it had these channels; 0 if unknown
+   * @param revision the topic's revision when it had these channels; 0 if unknown
    */
   record Inspected(boolean exists, TopicState topic, Set<ChannelName> channels, long revision)
       implements NodeMessage {
-    /** What a partition that is not running has stored. */
+    /** The reply for a partition that is not running, based on its stored manifest. */
     static Inspected of(ManifestState manifest) {
       return new Inspected(
           manifest.exists(),
@@ -99,7 +100,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     INSTANCE
   }
 
-  /** All commands that precede the passivation have arrived. */
+  /**
+   * Confirms that the shard host is now buffering new commands, and that all earlier commands have
+   * arrived, so the passivation can proceed.
+   */
   private record Held(PartitionProtocol.Passivate command) implements Command {}
 
   private enum OrphanCheck implements Command {
@@ -213,10 +217,13 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     return this;
   }
 
-  /** The topic may have been deleted, or even re-created, since its first reply. */
+  /**
+   * Handles the topic's reply. The topic may have been deleted, or even re-created, since its first
+   * reply.
+   */
   private Behavior<Command> onDescription(TopicProtocol.Description description) {
     if (described != null && !described.isLive()) {
-      return this; // its purge must complete
+      return this; // let the purge complete
     }
     if (!(description instanceof TopicProtocol.Described answer)) {
       shards.tell(
@@ -252,7 +259,10 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     return TopicOrPartition.of(topic, index);
   }
 
-  /** Only the topic passivates a partition, so it must start again if it has stopped alone. */
+  /**
+   * Wakes the topic if it has been silent. Only the topic can passivate a partition, so a topic
+   * that has stopped without its partitions must be restarted.
+   */
   private void onOrphanCheck() {
     if (!hasHeardFromTopic && phase == Phase.LIVE && !topic.isEphemeral()) {
       shards.tell(
@@ -273,7 +283,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
             OrphanCheck.INSTANCE);
   }
 
-  /** Stops, and leaves later commands to the next actor. */
+  /** Stops this actor. The shard host buffers later commands for its successor. */
   private Behavior<Command> stop() {
     shards.tell(new ShardHost.Hold(key(), HasLeft.INSTANCE));
     return Behaviors.stopped();
@@ -367,8 +377,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /**
-   * Whether a command is for this incarnation of the topic. If not, only the topic can tell which
-   * of the two is stale, because incarnations come from the clocks of different nodes.
+   * Whether a command is for this incarnation of the topic. If not, asks the topic, which alone can
+   * tell whether the command or this partition is stale, because incarnations come from the clocks
+   * of different nodes.
    */
   private boolean isCurrent(long incarnation) {
     if (incarnation != described.incarnation()) {

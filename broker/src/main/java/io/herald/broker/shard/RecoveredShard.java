@@ -47,16 +47,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rebuilds the topics of a shard that has been recovered from a lost majority, while this node
- * leads it. Thread-safe.
+ * Rebuilds the topics of a shard that has been recovered after losing a majority of its replicas,
+ * while this node leads it. Thread-safe.
  *
- * <p>The shard may have lost a topic's newest changes, or the whole topic, while its partitions in
- * other shards have not. Converging on that state would delete their channels and abandon their
- * messages. Before it opens, such a topic therefore takes over what its partitions have, once.
+ * <p>The shard may have lost a topic's newest changes, or the whole topic, while the topic's
+ * partitions in other shards have lost nothing. If they converged on the stale state, they would
+ * delete their channels and abandon their messages. Before such a topic opens, its state is
+ * therefore merged once with what its partitions know.
  *
- * <p>The shard may also have lost its part of a deletion, which the {@link Tombstones} of other
- * partitions prove. A topic then resumes its deletion, and a partition that its topic no longer has
- * is purged here.
+ * <p>The shard may also have lost its part of a deletion, as shown by the {@link Tombstones} of
+ * other partitions. A topic then resumes its deletion, and a partition that no longer belongs to
+ * its topic is purged here.
  */
 final class RecoveredShard {
   private static final Logger LOG = LoggerFactory.getLogger(RecoveredShard.class);
@@ -75,7 +76,7 @@ final class RecoveredShard {
   private volatile boolean isStopped;
 
   /**
-   * What the store and the lookup registry had of the shard's topics after the election.
+   * What the store and the lookup registry knew about the shard's topics after the election.
    *
    * @param deleted the incarnations that have a tombstone
    * @param omitted the shards that were unavailable, so their partitions may be missing
@@ -102,8 +103,8 @@ final class RecoveredShard {
   /**
    * Finds the partitions of the shard's topics, in all shards.
    *
-   * @param missing receives the topics that the shard has lost. Starting one rebuilds it, or
-   *     removes it from the lookup registry
+   * @param missing receives the topics that the shard has lost. Starting such a topic either
+   *     rebuilds it or removes it from the lookup registry
    */
   void start(
       CurrentPersistenceIdsQuery store,
@@ -169,7 +170,8 @@ final class RecoveredShard {
   }
 
   /**
-   * Purges the shard's partitions of deleted incarnations. Repeats until it has seen all shards.
+   * Purges the shard's partitions that belong to deleted topic incarnations. Repeats until a pass
+   * has covered all shards.
    */
   private void purgeLeftovers(
       CurrentPersistenceIdsQuery store, Predicate<TopicOrPartition> isInShard, int retries) {
@@ -272,7 +274,10 @@ final class RecoveredShard {
         });
   }
 
-  /** The partitions that may exist. A listing omits a shard of which no replica responds. */
+  /**
+   * The partitions that may exist. The listing alone is not enough, because it omits any shard
+   * whose replicas do not respond.
+   */
   static Set<PartitionId> candidates(
       TopicName topic, TopicState stored, List<PartitionId> listed, TopicSpec announced) {
     Set<PartitionId> all = new HashSet<>(listed);
@@ -322,10 +327,11 @@ final class RecoveredShard {
   }
 
   /**
-   * The newest known state of a topic, with every partition and channel that may hold messages.
+   * The newest known state of a topic, with every partition and channel that may contain messages.
    *
-   * @param deleted the incarnations that have a tombstone; any other takes precedence over them
-   * @param announced the partitions in the lookup registry, which include those that were lost
+   * @param deleted the incarnations that have a tombstone; an incarnation without a tombstone takes
+   *     precedence
+   * @param announced the partitions in the lookup registry, including partitions that were lost
    * @return {@code stored} if the topic does not exist, or has stored its deletion
    */
   static TopicState merge(

@@ -30,10 +30,11 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 
 /**
- * Applies the rule of {@link RecoveredShard} to all topics of a replica that becomes an embedded
- * store. Such a disk may have partitions whose topic's state is older, or only on other nodes.
+ * Rebuilds all topics, as {@link RecoveredShard} does, when a replica is converted to an embedded
+ * store. Such a disk may have partitions whose topic state is outdated, or is stored only on other
+ * nodes.
  *
- * @param system has the store as its default plugins, and runs no broker
+ * @param system an actor system that has the store as its default plugins, and runs no broker
  * @param damage receives a description of each log that cannot be read
  */
 public record RecoveredStore(ActorSystem<?> system, Consumer<String> damage) {

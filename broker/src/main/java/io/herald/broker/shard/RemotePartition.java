@@ -44,10 +44,13 @@ import java.util.function.BooleanSupplier;
 public final class RemotePartition extends AbstractOnMessageBehavior<PartitionProtocol.Command> {
   private static final Duration DEADLINE_CHECK = Duration.ofMillis(250);
 
-  /** Unless a single append is larger; far below the frame size of the transport. */
+  /**
+   * Maximum size of a batch, unless a single append is larger; far below the transport's frame
+   * size.
+   */
   private static final int BATCH_BYTES_MAX = 256 << 10;
 
-  /** Why the proxy must stop once its appends have replies. */
+  /** Tells the proxy to stop once its pending appends have replies, and gives the reason. */
   enum End implements PartitionProtocol.Command {
     /** The partition has stopped or is no longer used, and its node replies to every append. */
     ORDERLY,
@@ -66,7 +69,9 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     INSTANCE
   }
 
-  /** Follows the appends that were in the mailbox when a batch began. */
+  /**
+   * Sent to self when a batch begins, so that the appends already in the mailbox join the batch.
+   */
   private enum SendBatch implements PartitionProtocol.Command {
     INSTANCE
   }
@@ -161,7 +166,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     appends.add(append, NodeClock.monotonicNanos());
   }
 
-  /** Each message between nodes costs a TLS record and a system call, so appends share them. */
+  /** Batches appends, because each inter-node message costs a TLS record and a system call. */
   private void addToBatch(Append append) {
     int bytes = AppendWindow.bytesOf(append);
     if (batchBytes + bytes > BATCH_BYTES_MAX) {
@@ -291,7 +296,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     /** Makes the connection resubscribe, regardless of why this actor stopped. */
     @Override
     public Behavior<Object> onSignal(Signal signal) {
-      if (signal instanceof Terminated) { // the connection
+      if (signal instanceof Terminated) { // the connection has stopped
         return ended();
       } else if (signal == PostStop.instance()) {
         if (channel != null) {
@@ -363,8 +368,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     }
 
     /**
-     * Handles the confirmation. A second one means that the subscription was sent twice and the
-     * channel has reset it.
+     * Handles the subscription's confirmation. A second confirmation means that the subscription
+     * was sent twice and the channel has reset it.
      */
     private Behavior<Object> onSubscribed(Subscribed subscribed) {
       if (channel != null) {

@@ -61,17 +61,23 @@ import java.util.stream.IntStream;
  * Leadership} to the {@link ShardHost}, the {@link TopicLoader} and the {@link TopicGateway}s.
  * Thread-safe.
  *
- * <p>The embedded store is one shard with a permanent leader. It differs only in what follows from
- * having no other node to wait for, and all of that is decided here.
+ * <p>The embedded store is one shard with a permanent leader. It differs from a shared store only
+ * in never having to wait for another node, and this class handles all the resulting differences.
  */
 public final class Shards implements Topics.Router, Topic.Host {
   /** Retry interval for requests; longer than partitions usually need to reply. */
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(3);
 
-  /** Outlasts a failover, but not the timeouts of callers, so that they receive the reason. */
+  /**
+   * Longer than a failover, but shorter than the callers' timeouts, so that callers receive the
+   * reason for a failure.
+   */
   private static final Duration TIMEOUT = Duration.ofSeconds(25);
 
-  /** The timeout for changes if no command can be lost, so that only the disk can be slow. */
+  /**
+   * The timeout for changes with the embedded store, where no command can be lost and only the disk
+   * can be slow.
+   */
   private static final Duration DISK_TIMEOUT = Duration.ofSeconds(50);
 
   private record ReadFailure(TopicOrPartition key, String reason) {}
@@ -86,7 +92,7 @@ public final class Shards implements Topics.Router, Topic.Host {
   private final Set<TopicName> unloaded = ConcurrentHashMap.newKeySet(); // see expect
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
-  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // led ones
+  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // led shards
   private final IdleTopics idle;
   private final Set<Integer> led = ConcurrentHashMap.newKeySet();
   private final Set<Integer> silent = ConcurrentHashMap.newKeySet(); // see Locator.create
@@ -136,7 +142,10 @@ public final class Shards implements Topics.Router, Topic.Host {
     return !(leadership instanceof SoleLeader);
   }
 
-  /** Lists the topics of the embedded store, which clients may look up before they have loaded. */
+  /**
+   * Announces the topics of the embedded store, so that clients can look them up before they have
+   * loaded.
+   */
   public void expect(List<TopicName> stored) {
     unloaded.addAll(stored);
     stored.forEach(shared.listener()::topicOpened);
@@ -147,7 +156,7 @@ public final class Shards implements Topics.Router, Topic.Host {
    *
    * @param local lists at least the shards that this node leads, without waiting for other nodes
    * @param all lists all shards
-   * @return completes when those of the first shard have started, or have failed to
+   * @return completes when the topics of the first shard have started, or have failed to start
    */
   public CompletionStage<Done> start(
       CurrentPersistenceIdsQuery local, CurrentPersistenceIdsQuery all) {
@@ -174,7 +183,7 @@ public final class Shards implements Topics.Router, Topic.Host {
     return isLoading;
   }
 
-  /** The shards that can hold topics; none until this node knows its cluster. */
+  /** The shards that can contain topics; empty until this node knows its cluster. */
   public IntStream all() {
     return IntStream.range(0, leadership.shards()).filter(leadership::holdsTopics);
   }
@@ -248,8 +257,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   }
 
   /**
-   * Starts a topic with all its partitions. With a shared store, it waits only for the first, which
-   * is in the topic's shard, whereas the others may have no leader.
+   * Starts a topic with all its partitions. With a shared store, waits only for partition 0, which
+   * is in the topic's shard, because the other partitions may have no leader.
    */
   private void wake(
       ActorContext<?> loader, TopicName topic, ActorRef<StatusReply<PartitionResults>> replyTo) {
@@ -295,7 +304,7 @@ public final class Shards implements Topics.Router, Topic.Host {
     } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
       return DamagedTopic.repair(this, topic, stored);
     } else if (isListed && stored.phase() == TopicState.Phase.NONE) {
-      // A crash has left its log empty, and it is listed already.
+      // A crash has left the topic's log empty, but the topic is already announced.
       var spec = TopicSpec.of(shared.settings().get().cluster().defaultPartitions());
       return CompletableFuture.completedStage(
           stored.apply(new TopicEvent.TopicCreated(NodeClock.millis(), spec)));
@@ -367,14 +376,17 @@ public final class Shards implements Topics.Router, Topic.Host {
     } else if (isShared()) {
       shared.listener().topicAbsent(topic);
     } else if (state.isLive()) {
-      shared.stats().traffic().opened(topic, state.settings()); // also without a gateway
+      shared.stats().traffic().opened(topic, state.settings()); // even without a gateway
       shared.stats().expectPartitions(topic, state.spec().indexes());
     } else {
       shared.stats().traffic().closed(topic);
     }
   }
 
-  /** Notes that a partition has stopped. If it can restart only here, its counters stay. */
+  /**
+   * Records that a partition has stopped. With the embedded store, its counters are kept, because
+   * it can only restart on this node.
+   */
   void left(TopicOrPartition partition) {
     if (isShared()) {
       forget(partition);
@@ -401,15 +413,16 @@ public final class Shards implements Topics.Router, Topic.Host {
   }
 
   /**
-   * Sends {@link TopicGateway.LeaderChanged} for the key's shard until {@link #unfollow}.
+   * Subscribes a gateway to {@link TopicGateway.LeaderChanged} for the key's shard, until {@link
+   * #unfollow}.
    *
-   * @return whether the gateway did not follow that shard before
+   * @return whether this is a new subscription
    */
   boolean follow(TopicOrPartition key, ActorRef<Object> gateway) {
     int shard = shardOf(key);
     boolean isNew =
         gateways.computeIfAbsent(shard, any -> ConcurrentHashMap.newKeySet()).add(gateway);
-    return shard == shardOf(key) ? isNew : follow(key, gateway); // it may have missed a split
+    return shard == shardOf(key) ? isNew : follow(key, gateway); // retry after a concurrent split
   }
 
   void unfollow(ActorRef<Object> gateway) {
@@ -425,7 +438,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   }
 
   /**
-   * The error for clients if a shard has a leader on another node, but gets no response from it.
+   * The error for clients if a shard's leader is on another node that does not respond to this
+   * node.
    */
   private Optional<String> silentLeader(int shard) {
     return silent.contains(shard) && !led.contains(shard)
@@ -470,7 +484,7 @@ public final class Shards implements Topics.Router, Topic.Host {
 
     @Override
     public void elected(int shard, Ownership ownership) {
-      isLoading = true; // before the loader hears of it
+      isLoading = true; // set early, before the loader learns of the election
       led.add(shard);
       if (ownership.recoveredMillis() > 0) {
         recovered.put(

@@ -45,7 +45,7 @@ final class StreamLayouts {
   private static final int HAS_PARTITION_KEYS = 2;
   private static final int HAS_TIMESTAMPS = 4;
 
-  /** The position of the two bits that hold the {@link AppendTarget}. */
+  /** The position of the two bits that encode the {@link AppendTarget}. */
   private static final int TARGET_SHIFT = 3;
 
   private static final int TARGET_MASK = 3;
@@ -116,7 +116,10 @@ final class StreamLayouts {
     items.forEach(item -> write.accept(item, out));
   }
 
-  /** Reads at least one item. The list grows with the input, not with the count that it claims. */
+  /**
+   * Reads a non-empty list. It is not preallocated, because the count in the input cannot be
+   * trusted.
+   */
   private static <T> List<T> list(WireReader in, Supplier<T> read) {
     int count = in.unsignedInt();
     if (count == 0) {

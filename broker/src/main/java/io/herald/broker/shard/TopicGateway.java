@@ -38,12 +38,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
- * Represents a topic on a node that uses it. It holds the routes to the topic and its partitions.
- * {@link Topics}, its parent, releases it when no client needs it. Nothing is durable.
+ * Represents a topic on a node that uses it, and caches the routes to the topic and its partitions.
+ * {@link Topics}, its parent, releases the gateway when no client needs it. Has no durable state.
  *
  * <p>A route is dropped when its shard has a new leader, its actor stops, or its node stops
- * responding. Publishers then use the topic's other partitions. The gateway has no timers: it tells
- * the {@link Locator} what is missing, and only while a client needs it.
+ * responding. Publishers then use the topic's other partitions. The gateway has no timers: it asks
+ * the {@link Locator} for the missing routes, and only while a client needs them.
  */
 final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
@@ -82,12 +82,12 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private final AtomicBoolean isDeleted = new AtomicBoolean(); // read by the proxies
   private ActorRef<TopicProtocol.Command> topic; // null while no topic actor is watched
   private TopicProtocol.Attached latest; // null until the topic has responded
-  private Demand demand = Demand.WAITING; // null once nothing is missing
+  private Demand demand = Demand.WAITING; // null once no route is missing
   private Set<Request> requested = Set.of();
   private boolean areRequestsUrgent;
   private Optional<Topics.Creation> creation; // if empty, a missing topic is treated as deleted
   private boolean isOpen; // as last reported
-  private boolean isReleased; // only waits for its proxies
+  private boolean isReleased; // if true, only waits for its proxies to stop
   private int proxies;
 
   private TopicGateway(
@@ -130,7 +130,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return isReleased && proxies == 0 ? Behaviors.stopped() : this;
   }
 
-  /** A topic that has lost partitions in a recovery also needs a new gateway. */
+  /**
+   * Whether the topic was re-created or has lost partitions in a recovery. Both require a new
+   * gateway.
+   */
   private boolean isRecreation(Object message) {
     return message instanceof TopicProtocol.Attached attached
         && latest != null
@@ -239,16 +242,18 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   /**
-   * Without the topic, this node would miss its changes. That is acceptable only for partitions in
-   * other shards, which must stay available while the topic's shard fails over.
+   * Whether a partition must not be used until the topic actor is located, because this node would
+   * miss the topic's changes. Partitions in other shards are exempt, because they must stay
+   * available while the topic's shard fails over.
    */
   private boolean awaitsTopic(int index) {
     return topic == null && shardOf(index) == shards.shardOf(TopicOrPartition.of(name));
   }
 
   /**
-   * A topic opens with all partitions of a shard, which start together, so that publishers do not
-   * change partitions at once. It stays open while it has any.
+   * Whether the topic can be reported as open. It opens only when all its partitions in some shard
+   * are located. These start together, and waiting for them keeps publishers from switching
+   * partitions right away. It then stays open while any partition is reachable.
    */
   private boolean isUsable() {
     Set<Integer> incomplete = new HashSet<>();
@@ -273,7 +278,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   private void onAttached(TopicProtocol.Attached attached) {
-    creation = Optional.empty(); // it exists now
+    creation = Optional.empty(); // the topic exists now
     if (!attached.topic().equals(topic)) {
       topic = attached.topic();
       RemoteWatch.watchWith(getContext(), topic, new TopicEnded(topic));
@@ -340,7 +345,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  /** Fails a SUB that has no reply yet. Other consumers subscribe again, and wait. */
+  /**
+   * Rejects the subscriptions that are waiting for a shard. An unanswered SUB fails, whereas
+   * established consumers resubscribe and keep waiting.
+   */
   private void rejectSubscriptions(int shard, String reason) {
     for (TopicProtocol.Subscribe each : List.copyOf(unlocated)) {
       if (shardOf(each.partition()) == shard) {
@@ -350,7 +358,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  /** Does not wait for the former leader, which may be dead. */
+  /** Drops the routes to the former leader immediately, because that node may be dead. */
   private void onLeaderChanged(int shard) {
     for (Route route : routes().toList()) {
       int index = route.local().index();
@@ -413,7 +421,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void subscribe(TopicProtocol.Subscribe subscribe) {
     int index = subscribe.partition();
     if (partitions.get(index) == null) {
-      unlocated.add(subscribe); // possibly for hours, while consumers come and go
+      unlocated.add(subscribe); // may wait for hours, so watch for the consumer disconnecting
       ActorRef<ConnectionMessage> connection = subscribe.consumer().connection();
       getContext().watchWith(connection, new ConsumerEnded(connection));
     } else {

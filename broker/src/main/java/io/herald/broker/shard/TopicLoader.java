@@ -38,11 +38,12 @@ import java.util.stream.Stream;
 
 /**
  * Starts topics that no client has asked for: once after an election, to learn their statistics and
- * due times, and whenever a passivated one has work. A topic that a client requests bypasses this
+ * due times, and whenever a passivated topic has work. A topic that a client requests bypasses this
  * actor.
  *
- * <p>There may be thousands, so they start in small batches and are passivated again at once. While
- * the node has clients, each batch is followed by a pause of the same length.
+ * <p>There may be thousands of topics, so they start in small batches and are passivated again
+ * immediately. While the node has clients, each batch is followed by a pause as long as the batch
+ * took.
  */
 final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
@@ -55,14 +56,14 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /** The running and passivated topics of the node. */
   interface Activity {
     /**
-     * Reports the stored topics of newly elected shards; returns how long to wait before starting
-     * them.
+     * Reports the stored topics of the shards that this node has just become the leader of; returns
+     * how long to wait before starting them.
      *
      * @param logs the persistence IDs of the topics, partitions and cursors that this node leads
      */
     Duration found(List<TopicName> topics, List<String> logs);
 
-    /** Reports that all stored topics have started, or have failed to. */
+    /** Reports that all stored topics have started, or have failed to start. */
     void loaded();
 
     /** The passivated partitions that must start. */
@@ -85,7 +86,10 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
    */
   record Missing(Set<TopicName> topics) implements Command {}
 
-  /** The logs of all led shards, of which these are new; {@code failure} is null on success. */
+  /**
+   * The result of a listing. {@code logs} covers all shards that this node leads, {@code shards}
+   * are those not listed before, and {@code failure} is null on success.
+   */
   private record Listed(Set<Integer> shards, List<String> logs, Throwable failure)
       implements Command {}
 
@@ -105,7 +109,10 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
   static final int BATCH = 16;
 
-  /** Topics that are slow to start leave their batch, up to this many. */
+  /**
+   * The maximum number of topics that are starting at once, including slow topics left over from
+   * earlier batches.
+   */
   static final int STARTING_MAX = 3 * BATCH;
 
   private static final Duration BATCH_TIMEOUT = Duration.ofSeconds(1);
@@ -159,6 +166,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
    * Creates the actor.
    *
    * @param loaded completes when all topics of the first election have started, or have failed to
+   *     start
    * @param loading is told whether topics of any election have yet to start
    */
   static Behavior<Command> create(
@@ -213,7 +221,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
             || !unloaded.isEmpty()
             || starting.stream().anyMatch(each -> !each.isDue());
     loading.accept(isLoading);
-    if (!isLoading && hasLed) { // also if it has lost all shards while their topics were loading
+    if (!isLoading && hasLed) { // even if this node lost all its shards during loading
       activity.loaded();
     }
     if (!isLoading && !led.isEmpty()) {
@@ -253,8 +261,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   }
 
   /**
-   * A partition is started through its topic. Topics of other nodes come last, because each one
-   * that is failing over occupies a slot.
+   * Queues the listed topics. A partition is started through its topic. Topics led by other nodes
+   * come last, because any of them that is failing over blocks a slot in the batch.
    */
   private void onListed(Listed listed) {
     isListing = false;
@@ -323,7 +331,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     }
   }
 
-  /** Neither queue can starve the other. */
+  /** Fills a batch from both queues, so that neither can starve the other. */
   private void startBatch() {
     batchNanos = NodeClock.monotonicNanos();
     fillBatch(due, BATCH / 2);

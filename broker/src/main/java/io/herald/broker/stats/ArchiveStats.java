@@ -32,7 +32,10 @@ public final class ArchiveStats {
 
   private record Failure(String reason, long nanos) {}
 
-  /** Longer than the pauses between retries. A failed read for a request is never retried. */
+  /**
+   * How long a failure is reported; longer than the pauses between retries. The error must expire,
+   * because a failed read for a request is never retried.
+   */
   private static final long ERROR_NANOS = Duration.ofMinutes(3).toNanos();
 
   private final AtomicReferenceArray<Failure> lastFailures =
@@ -53,7 +56,7 @@ public final class ArchiveStats {
     lastFailures.set(operation.ordinal(), null);
   }
 
-  /** Counts a failure that {@link #setProblem} describes. */
+  /** Counts a failure whose reason is reported separately through {@link #setProblem}. */
   public void failed(Operation operation) {
     failures.incrementAndGet(operation.ordinal());
   }
@@ -73,7 +76,10 @@ public final class ArchiveStats {
     return !problem.equals(before == null ? "" : before);
   }
 
-  /** A lasting problem, or why the latest operation of some kind has failed recently. */
+  /**
+   * A lasting problem if there is one; otherwise the reason for a recent failure, unless the same
+   * kind of operation has since succeeded.
+   */
   public Optional<String> error() {
     return problems.values().stream().sorted().findFirst().or(this::recentFailure);
   }

@@ -4,11 +4,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a node knows about a channel's backlog in addition to its counters, for a diagnosis.
+ * What a node knows about a channel's backlog in addition to its counters; used to diagnose the
+ * backlog.
  *
  * @param readyCount the sum of the consumers' ready counts on this node
- * @param isPolled whether an HTTP consumer, which has no lasting connection, has asked recently
- * @param obstacles those of all partitions on this node
+ * @param isPolled whether an HTTP consumer, which has no lasting connection, has polled recently
+ * @param obstacles what prevents delivery, in any partition on this node
  * @param trend empty until the node has sampled the same partitions twice
  */
 public record Backlog(
@@ -20,8 +21,9 @@ public record Backlog(
    * @param growthRate the change in waiting and in-flight messages; negative if there are fewer
    * @param isGrowing whether the backlog has grown in each of the last three intervals
    * @param wasEmpty whether no message was waiting at one of the last three samples
-   * @param isTimingOut whether more than one message timed out per hundred finished ones. While
-   *     neither happens, it keeps its value, because a timeout can be longer than the intervals
+   * @param isTimingOut whether more than one message timed out per hundred finished messages. Keeps
+   *     its previous value while messages neither finish nor time out, because a message timeout
+   *     can be longer than the intervals
    */
   public record Trend(
       double inRate,

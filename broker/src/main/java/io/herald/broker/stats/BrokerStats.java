@@ -77,7 +77,7 @@ public final class BrokerStats {
     return topics;
   }
 
-  /** The topics to report, by name: those whose counters are set. */
+  /** The topics whose counters are loaded and can be reported, sorted by name. */
   public List<TopicStats> loadedTopics() {
     return topics.values().stream().filter(topic -> !topic.isLoading()).toList();
   }
@@ -100,9 +100,11 @@ public final class BrokerStats {
   }
 
   /**
-   * Notes that a channel is loading its cursor, and reports a depth of zero until then.
+   * Records that a channel is loading its cursor. The channel reports a depth of zero until it has
+   * loaded.
    *
-   * @return must be run when its counters are set, or loading has failed; may be run repeatedly
+   * @return a callback to run when the channel's counters are set, or loading has failed; may be
+   *     run repeatedly
    */
   public Runnable channelIsLoading(TopicName topic, ChannelName channel, int partition) {
     TopicStats owner = topic(topic);
@@ -129,7 +131,10 @@ public final class BrokerStats {
     unreadableChannels.remove(channel);
   }
 
-  /** Whether this topic, or any topic if it is empty, has a channel that cannot load its cursor. */
+  /**
+   * Whether the given topic, or any topic if none is given, has a channel that cannot load its
+   * cursor.
+   */
   public boolean hasUnreadableChannel(Optional<TopicName> topic) {
     return topic.map(unreadableChannels::containsValue).orElse(!unreadableChannels.isEmpty());
   }
@@ -162,7 +167,10 @@ public final class BrokerStats {
         .partition(index);
   }
 
-  /** Adds partitions that are about to start, or the first to load would stand for the topic. */
+  /**
+   * Registers partitions that are about to start. Otherwise, the topic would be reported with only
+   * the counts of the first partition to load.
+   */
   public synchronized void expectPartitions(TopicName topic, int... indexes) {
     Set<Integer> known = new HashSet<>();
     Optional.ofNullable(topics.get(topic)).ifPresent(it -> it.partitions().forEach(known::add));
@@ -174,7 +182,7 @@ public final class BrokerStats {
   }
 
   /**
-   * Removes a partition that has left the node, and its topic if it was the last one.
+   * Removes a partition that has left the node, and also its topic if no other partition remains.
    *
    * @param ifLast see {@link TopicStats#close}
    */
@@ -205,7 +213,7 @@ public final class BrokerStats {
     return Collections.unmodifiableMap(connections);
   }
 
-  /** Counts of open and refused connections across all ports. */
+  /** Counts of open and rejected connections across all ports. */
   public ConnectionCounters connectionCounters() {
     return connectionCounters;
   }

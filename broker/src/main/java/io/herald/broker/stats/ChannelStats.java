@@ -117,7 +117,10 @@ public final class ChannelStats extends PartitionedCounts {
     polledNanos = OptionalLong.of(NodeClock.monotonicNanos());
   }
 
-  /** The input of a diagnosis; empty if no message is unfinished or was finished recently. */
+  /**
+   * The data for diagnosing the backlog; empty if no message is unfinished and none was finished
+   * recently.
+   */
   public Optional<Backlog> backlog() {
     Optional<Backlog.Trend> trend = trends.trend();
     if (unfinished() == 0 && trend.filter(known -> known.outRate() > 0).isEmpty()) {

@@ -18,13 +18,12 @@ public final class ClientConnection {
   private Sample older;
   private Sample newer;
 
-  /** How the client talks to the node. */
   public enum Protocol {
     TCP,
     HTTP
   }
 
-  /** Messages per second, which the client has published and has been sent. */
+  /** The rates, in messages per second, at which the client publishes and receives. */
   public record Rates(double published, double delivered) {}
 
   private record Sample(Instant at, long published, long delivered) {}
@@ -56,13 +55,13 @@ public final class ClientConnection {
     return stats;
   }
 
-  /** Notes the counters; called once per {@link MetricsSampler#INTERVAL}. */
+  /** Samples the counters; called once per {@link MetricsSampler#INTERVAL}. */
   public synchronized void sample(Instant now) {
     older = newer;
     newer = new Sample(now, stats.publishedCount(), stats.deliveredCount());
   }
 
-  /** The averages since the last sample but one. */
+  /** The average rates since the second-to-last sample. */
   public synchronized Rates rates(Instant now) {
     double seconds = Math.max(1, Duration.between(older.at, now).toMillis() / 1000.0);
     return new Rates(

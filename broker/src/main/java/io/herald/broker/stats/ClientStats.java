@@ -98,7 +98,7 @@ public final class ClientStats extends PartitionedCounts {
     return publishedCount.get();
   }
 
-  /** Counts messages on the connection's node; the channel counts them on its own. */
+  /** Counts deliveries on the connection's node. The channel counts them separately on its node. */
   public void delivered(int messages) {
     deliveredCount.addAndGet(messages);
   }
@@ -119,7 +119,10 @@ public final class ClientStats extends PartitionedCounts {
     consumed = Optional.of(new Consumed(topic, channel));
   }
 
-  /** Forgets all topics, because another caller now uses the connection, as behind a proxy. */
+  /**
+   * Clears the topic history, because a different caller now uses the connection, as happens behind
+   * a proxy.
+   */
   public void forgetTopics() {
     forgetPublished();
     consumed = Optional.empty();

@@ -42,7 +42,10 @@ public enum Count {
   DEAD_LETTERED("dead_lettered_count"),
   /** Expired before delivery, since the channel was created. */
   EXPIRED("expired_count"),
-  /** Finished at the attempt at which the consumer's client library gives up by default. */
+  /**
+   * Finished on the attempt at which the consumer's client library discards a message by default,
+   * so probably never processed.
+   */
   GAVE_UP("gave_up_count"),
   /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */
   GAVE_UP_AT("gave_up_timestamp"),
@@ -68,8 +71,8 @@ public enum Count {
   /** Keys that wait for an operator to retry or skip their failed message. */
   BLOCKED_KEYS("blocked_key_count"),
   /**
-   * The part of {@link #DEPTH} that blocked keys hold back. The JSON of {@code /stats} leaves it
-   * out of {@code depth}, because autoscalers would start idle consumers for it.
+   * The part of {@link #DEPTH} that waits behind blocked keys. The JSON of {@code /stats} excludes
+   * it from {@code depth}, because autoscalers would start consumers that have nothing to do.
    */
   BLOCKED_DEPTH("blocked_depth"),
   /** Partitions in which an ordered channel has stopped reading ahead to limit its memory use. */
@@ -95,9 +98,12 @@ public enum Count {
    * to this node. When it changes, the totals of the topic and its channels jump.
    */
   INHERITED("inherited_count"),
-  /** Partitions in which the client is much slower than another, or lets messages time out. */
+  /**
+   * The number of partitions in which the client is much slower than another client, or lets
+   * messages time out.
+   */
   SLOW("slow"),
-  /** The number of messages that the client may hold (RDY). */
+  /** The number of messages that the client may have in flight (RDY). */
   READY("ready_count");
 
   /**

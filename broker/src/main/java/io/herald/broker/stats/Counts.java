@@ -16,7 +16,7 @@ public final class Counts {
 
   private final long[] numbers = new long[ALL.length];
   private volatile boolean isIdle;
-  private volatile Counts inherited; // null unless a previous owner had counts
+  private volatile Counts inherited; // null unless a previous leader had counts
 
   /** Takes a snapshot of the numbers that {@code source} returns. */
   public static Counts of(ToLongFunction<Count> source) {
@@ -42,7 +42,7 @@ public final class Counts {
   }
 
   /**
-   * The value plus the counts from the partition's previous owners. It survives a move, so it
+   * The value plus the counts from the partition's previous leaders. It survives a move, so it
    * cannot be used to derive this node's rate.
    */
   public long total(Count count) {

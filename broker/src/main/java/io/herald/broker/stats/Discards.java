@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * The messages that have left their channels unprocessed on this node. Unlike a channel's counters,
- * these counts do not change when a partition moves or is deleted. Thread-safe.
+ * Counts the messages that were removed from their channels unprocessed on this node. Unlike a
+ * channel's counters, these counts do not change when a partition moves or is deleted. Thread-safe.
  */
 public final class Discards {
   /** Why a message was not processed. */
@@ -30,15 +30,18 @@ public final class Discards {
     SKIPPED,
     /** It was deferred, and a client canceled it. */
     CANCELED,
-    /** Its channel or topic was emptied or deleted, or a seek passed it. */
+    /** Its channel or topic was emptied or deleted, or a seek skipped it. */
     REMOVED
   }
 
-  /** A channel; the topic itself if {@code channel} is empty; all others if both are. */
+  /**
+   * Where messages were discarded: a channel, or the topic itself if {@code channel} is empty. If
+   * both fields are empty, it stands for all sources that are not listed individually.
+   */
   public record Source(String topic, String channel) {
     public static final Source OTHERS = new Source("", "");
 
-    /** How many sources a metric names for each reason. */
+    /** The maximum number of sources that are listed individually for each reason. */
     public static final int NAMED_MAX = 100;
   }
 
@@ -70,7 +73,7 @@ public final class Discards {
     known.put(key, new Burst(before == null ? count : before.count() + count, now));
   }
 
-  /** The bursts that have not ended, least recent first. */
+  /** The sources with recent discards, least recent first. Removes expired entries. */
   private Map<Source, Burst> bursts(Reason reason, long now) {
     Map<Source, Burst> known = bursts.computeIfAbsent(reason, first -> new LinkedHashMap<>());
     Iterator<Burst> oldest = known.values().iterator();
@@ -85,7 +88,9 @@ public final class Discards {
     return totals.getOrDefault(reason, 0L);
   }
 
-  /** The count of each source, which is forgotten {@link Incident#RECENT} after it last grew. */
+  /**
+   * The count for each source. A source is removed after {@link Incident#RECENT} without discards.
+   */
   public synchronized Map<Source, Long> recent(Reason reason) {
     Map<Source, Long> counts = new LinkedHashMap<>();
     bursts(reason, nanos.getAsLong()).forEach((source, burst) -> counts.put(source, burst.count()));

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
-/** Statistics for the disk that holds the data directory. All zero if the store has no disk. */
+/** Statistics for the disk that contains the data directory. All zero if the store has no disk. */
 public final class DiskStats {
   private final AtomicLong freeBytes = new AtomicLong();
   private final AtomicLong minFreeBytes = new AtomicLong();
@@ -24,7 +24,10 @@ public final class DiskStats {
     peers = source;
   }
 
-  /** Sums {@link Count#RECLAIMABLE_BYTES} by Raft group, which is empty without replication. */
+  /**
+   * Sums {@link Count#RECLAIMABLE_BYTES} by Raft group. Without replication, the key is the empty
+   * string.
+   */
   public Map<String, Long> reclaimableBytes(Collection<TopicStats> topics) {
     Map<String, Long> byGroup = new TreeMap<>();
     for (TopicStats topic : topics) {

@@ -225,7 +225,7 @@ public final class MetricsHistory {
         written = 0;
       }
       Path to = file;
-      file = null; // a full disk may leave a torn sample, which hides later ones
+      file = null; // if this write fails, start a new file: a torn sample hides later ones
       Files.write(to, bytes(whole), CREATE, APPEND);
       file = to;
       written++;

@@ -29,7 +29,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
   /** The hash that stands for the whole node. */
   public static final long NODE = key("", "");
 
-  /** The hash of a name (64-bit FNV-1a); both empty = the whole node. */
+  /** Hashes a topic and channel name (64-bit FNV-1a). Two empty names stand for the whole node. */
   static long key(String topic, String channel) {
     long hash = 0xcbf29ce484222325L;
     String name = topic + '/' + channel;
@@ -39,7 +39,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
     return hash;
   }
 
-  /** This sample, reduced to the busiest topics and channels. */
+  /** A copy of this sample with only its {@code namesMax} most active entries. */
   public MetricsSample busiest(int namesMax) {
     return data.length <= namesMax * NAME_BYTES
         ? this
@@ -94,7 +94,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
       return seconds;
     }
 
-    /** The sum as one sample of the given length. */
+    /** The totals as one sample that covers the {@code length} seconds before {@code end}. */
     MetricsSample step(long end, int length) {
       List<Entry> sorted =
           entries.values().stream()

@@ -26,7 +26,7 @@ public final class MetricsSampler {
     this.topics = topics;
   }
 
-  /** A counter at the last sample; guarded by the sampler. */
+  /** A counter's value at the previous sample. Guarded by the sampler's lock. */
   static final class Last {
     private long count;
 

@@ -4,23 +4,23 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Why a channel is not delivering the waiting messages of a partition at this moment. */
-@SuppressWarnings("EnumOrdinal") // only a bit in a counter that is never stored
+@SuppressWarnings("EnumOrdinal") // the ordinal only selects a bit that is never persisted
 public enum Obstacle {
   /** The channel is paused, starting or moving, or cannot store the channel's progress. */
   SUSPENDED,
-  /** Reading them from the store or the archive has failed. */
+  /** Reading the messages from the store or the archive has failed. */
   UNREADABLE,
   RATE_LIMIT,
   /** The node is low on memory for channels or deliveries. */
   MEMORY,
   /** No consumer can take another message. */
   NO_CAPACITY,
-  /** Some wait until the dead-letter topic has stored them. */
+  /** Some messages are waiting to be stored in the dead-letter topic. */
   DEAD_LETTERS,
-  /** Consumers have filters, which may match none of them. */
+  /** The consumers have filters, which may not match any waiting message. */
   FILTERS;
 
-  /** This obstacle's part of {@link Count#OBSTACLES}. */
+  /** This obstacle's bit in {@link Count#OBSTACLES} if {@code isPresent}, and otherwise 0. */
   public long bitIf(boolean isPresent) {
     return isPresent ? 1L << ordinal() : 0;
   }

@@ -77,7 +77,7 @@ public abstract class PartitionedCounts {
     return parts.stream().mapToInt(Part::index);
   }
 
-  /** Like {@link #partitions()}, for those with this priority. */
+  /** The indexes of the partitions that have this priority, in ascending order. */
   public final IntStream partitions(Priority priority) {
     return partitions().filter(index -> Priority.of(index) == priority);
   }
@@ -87,7 +87,6 @@ public abstract class PartitionedCounts {
     return (int) partitions(Priority.NORMAL).count();
   }
 
-  /** The counters of all partitions. */
   public final List<Counts> parts() {
     return parts.stream().map(Part::counts).toList();
   }

@@ -9,27 +9,38 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 
-/** Why unfinished messages are not being consumed. A channel has the first reason that applies. */
+/**
+ * Why unfinished messages are not being consumed. If several reasons apply to a channel, the first
+ * is reported.
+ */
 public enum Stuck {
   NO_CHANNEL,
   /** The topic or the channel is paused. */
   PAUSED,
-  /** They wait for a redrive. */
+  /** The messages are dead letters that are waiting to be redriven. */
   DEAD_LETTERS,
   BLOCKED_KEYS,
   /** See {@link Count#ORDER_LIMIT}. */
   ORDER_LIMIT,
-  /** The oldest has waited for over five minutes, whatever the cause. */
+  /** The oldest message has waited for over five minutes, whatever the cause. */
   LAG,
-  /** A message keeps failing. While it is deferred between its attempts, it causes no lag. */
+  /**
+   * A message keeps failing. {@code LAG} misses this case, because deferred messages add no lag.
+   */
   RETRYING;
 
-  /** The attempt from which a message keeps failing; consumers dead-letter at ten by default. */
+  /**
+   * From this delivery attempt on, a message counts as failing repeatedly. By default, consumers
+   * dead-letter a message after ten attempts.
+   */
   public static final int RETRYING_FROM_ATTEMPT = 11;
 
   private static final long LAG_NANOS = Duration.ofMinutes(5).toNanos();
 
-  /** Spans the longest requeue delay that nsqd allows by default. */
+  /**
+   * How long a channel counts as retrying after its last retry. This covers the longest requeue
+   * delay that nsqd allows by default.
+   */
   private static final long RETRY_NANOS = Duration.ofHours(1).toNanos();
 
   /**

@@ -24,7 +24,7 @@ public final class TopicStats extends PartitionedCounts {
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
 
-  /** A partition or, if the name is not empty, one of its channels. */
+  /** A partition that is still loading or, if {@code channel} is not empty, one of its channels. */
   private record Loading(int partition, String channel) {}
 
   TopicStats(TopicName name, int memQueueSize) {
@@ -72,14 +72,12 @@ public final class TopicStats extends PartitionedCounts {
     List.copyOf(channels.keySet()).forEach(channel -> close(channel, index, ifLast));
   }
 
-  /**
-   * Whether the topic has come to this node but has not read its state, so its depths are still 0.
-   */
+  /** Whether the topic is still loading its state on this node, so that its depths still read 0. */
   public synchronized boolean isLoading() {
     return loading != null && !loading.isEmpty();
   }
 
-  /** Notes that a partition starts. This has no effect once the topic has loaded. */
+  /** Records that a partition has begun to load. Has no effect once the topic has loaded. */
   synchronized TopicStats partitionStarts(int index) {
     if (loading != null) {
       loading.add(new Loading(index, ""));
@@ -92,7 +90,7 @@ public final class TopicStats extends PartitionedCounts {
     loaded(new Loading(index, ""));
   }
 
-  /** Notes that a channel has set its counters in a partition, or cannot. */
+  /** Records that a channel has initialized its counters in a partition, or is unable to. */
   public void channelLoaded(ChannelName channel, int partition) {
     loaded(new Loading(partition, channel.value()));
   }
@@ -125,7 +123,10 @@ public final class TopicStats extends PartitionedCounts {
     ordered = isOrdered;
   }
 
-  /** The partitions on all nodes, including the overflow; 0 unless the store is shared. */
+  /**
+   * The number of partitions on all nodes, including the overflow partition; 0 unless the store is
+   * shared.
+   */
   public int totalPartitions() {
     return totalPartitions;
   }
@@ -161,8 +162,8 @@ public final class TopicStats extends PartitionedCounts {
   /**
    * Removes a channel that was deleted in this partition.
    *
-   * @param ifLast called if no other partition of this node has the channel, before one on another
-   *     event loop can {@link #open} it again; must not block
+   * @param ifLast called if no other partition on this node has the channel. It runs under the
+   *     lock, so no other partition can {@link #open} the channel meanwhile, and it must not block.
    */
   public synchronized void close(ChannelName channel, int partition, Consumer<ChannelName> ifLast) {
     ChannelStats known = channel(channel);

@@ -4,8 +4,8 @@ import io.herald.broker.stats.Backlog.Trend;
 import java.util.Optional;
 
 /**
- * Derives a channel's {@link Trend} from the samples of {@link MetricsSampler}. It has no clock.
- * One thread at a time may add samples, and any may read the trend.
+ * Derives a channel's {@link Trend} from the samples of {@link MetricsSampler}. Callers pass in the
+ * time. Only one thread at a time may add samples, but any thread may read the trend.
  */
 final class TrendRecorder {
   /** The number of consecutive samples after which a state is considered lasting. */
@@ -20,7 +20,7 @@ final class TrendRecorder {
   private boolean isTimingOut;
   private volatile Trend trend; // null until there are two comparable readings
 
-  /** The counters at one moment; {@code partitions} identifies those that are on this node. */
+  /** A snapshot of the counters. {@code partitions} is a hash of the local partitions' indexes. */
   private record Reading(
       long nanos,
       int partitions,
@@ -42,7 +42,10 @@ final class TrendRecorder {
           channel.value(Count.TIMED_OUT));
     }
 
-    /** False if a partition has come or gone in between, and its counters with it. */
+    /**
+     * Whether the two readings are comparable. They are not if a partition, and with it its
+     * counters, has moved to or from this node in between.
+     */
     boolean continues(Reading earlier) {
       return partitions == earlier.partitions
           && received >= earlier.received
@@ -51,7 +54,11 @@ final class TrendRecorder {
           && timedOut >= earlier.timedOut;
     }
 
-    /** Deferred messages count only if consumers are requeuing, and so may have deferred them. */
+    /**
+     * Whether the backlog has grown. Deferred messages are included only if there were requeues in
+     * between, because a requeue with a delay moves a message from the backlog to the deferred
+     * count.
+     */
     boolean hasGrownSince(Reading earlier) {
       return backlog > earlier.backlog
           || (requeued > earlier.requeued

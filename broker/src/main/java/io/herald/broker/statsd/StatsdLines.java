@@ -16,9 +16,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Builds statsd lines with nsqd's names and order (nsqd, statsd.go). Each is {@code
+ * Builds statsd lines with nsqd's names and order (nsqd, statsd.go). Each line is {@code
  * PREFIX.NAME:VALUE|TYPE}. Gauges ({@code g}) are current values. Counters ({@code c}) are
- * increases since the previous round, so an instance serves one receiver.
+ * increases since the previous round, so each receiver needs a separate instance.
  *
  * <p>A topic that is deleted and re-created has new {@link Counts}, which start at zero and are
  * never compared with the old ones. A counter that has decreased was reset, so its entire value is
@@ -42,7 +42,7 @@ final class StatsdLines {
     this.excludeEphemeral = excludeEphemeral;
   }
 
-  /** The next round: topics by name, each followed by its channels by name. */
+  /** Builds the next round's lines. Each topic is followed by its channels, all sorted by name. */
   List<String> next(BrokerStats stats) {
     lines = new ArrayList<>();
     now = new IdentityHashMap<>();
@@ -55,7 +55,7 @@ final class StatsdLines {
     return lines;
   }
 
-  /** The next round, with heap statistics after the topics. */
+  /** Builds the next round's lines, and appends heap statistics. */
   List<String> next(BrokerStats stats, Map<String, Long> memory) {
     next(stats);
     Map<String, Long> gauges = new LinkedHashMap<>(memory);
@@ -93,7 +93,7 @@ final class StatsdLines {
     }
   }
 
-  /** One gauge for each percentile, in ns; as in nsqd, 0.999 is rounded to 100. */
+  /** Adds one gauge per percentile, in ns. As in nsqd, the gauge for 0.999 is named 100. */
   private void latency(String name, LatencyWindow.Summary latency) {
     for (LatencyWindow.Percentile percentile : latency.percentiles()) {
       long percent = Math.round(100 * percentile.quantile());

@@ -30,7 +30,8 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
   }
 
   /**
-   * Builds a configuration for a client program, which presents a certificate only on request.
+   * Builds a configuration for a client program. It presents a certificate only if the settings
+   * specify one.
    *
    * @param isUnverified whether to skip verification of the server's certificate
    */

@@ -8,7 +8,7 @@ import java.security.cert.CertPathValidatorException.BasicReason;
 import java.security.cert.CertificateExpiredException;
 import java.util.Objects;
 
-/** Logs why a client's TLS handshake failed. Used for all ports. */
+/** Describes why a client's TLS handshake failed, for the log. Used for all ports. */
 public final class HandshakeFailure {
   private HandshakeFailure() {}
 
@@ -24,7 +24,7 @@ public final class HandshakeFailure {
     }
     String message =
         Objects.requireNonNullElse(first.getMessage(), first.getClass().getSimpleName());
-    // Netty echoes non-TLS input, which may be a plaintext message.
+    // Omit Netty's error text: it quotes the non-TLS input, which may be a message body.
     if (first instanceof NotSslRecordException || message.contains("SSL message")) {
       return "the client does not speak TLS";
     }

@@ -32,16 +32,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Completes the channels, settings and paused state of a {@link Topic}, its parent, that was
- * created before all nsqlookupds and independent nodes had responded. Until it has finished, the
- * topic has the stored setting {@link TopicSettings#discovering}: partitions delete nothing, and
- * every new durable channel starts at the oldest message. That also covers a channel whose consumer
- * connects before the retry succeeds. While a silent node is reachable, {@link
+ * Finishes importing the channels, settings and paused state of a new {@link Topic}, which is this
+ * actor's parent. A new topic inherits these from nsqlookupds and independent nodes, and this actor
+ * keeps querying them if some did not respond when the topic was created.
+ *
+ * <p>Meanwhile, the topic has the stored setting {@link TopicSettings#discovering}: partitions
+ * delete nothing, and every new durable channel starts at the oldest message, even if a consumer
+ * creates it before it is discovered. While a node is reachable but has not responded, {@link
  * TopicSettings#holdsDelivery} stays set too.
  *
- * <p>The setting restarts this actor after a crash or failover. It is removed only after all
- * partitions have confirmed their channels. If only the paused state is missing, there are just a
- * few retries, because an old nsqd may have been retired.
+ * <p>Because the setting is stored, discovery resumes after a crash or failover. The setting is
+ * removed only after all partitions have confirmed their channels. If only the paused state is
+ * missing, there are just a few retries, because an old nsqd may have been retired.
  *
  * <pre>
  * query ──► adopt what is new ──► complete, or out of time? ──► remove the setting ──► stop
@@ -52,7 +54,7 @@ import org.slf4j.LoggerFactory;
 final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.Command> {
   sealed interface Command {}
 
-  /** The channel was deleted here. An nsqlookupd still lists it, but it must not reappear. */
+  /** A channel was deleted here. It must not be re-created even if an nsqlookupd still lists it. */
   record ChannelDeleted(ChannelName channel) implements Command {}
 
   private record Listed(Listing listing) implements Command {}
@@ -160,7 +162,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
     Set<String> problems = new TreeSet<>(listing.problems());
     failure.ifPresent(it -> problems.add("cannot store the channels: " + it.getMessage()));
     if (listing.holdsDelivery()) {
-      retries = 0; // consumers are waiting
+      retries = 0; // reset the backoff, because delivery is blocked
     }
     boolean isOutOfTime =
         NodeClock.monotonicNanos() - startedNanos >= known.retryTimeout().toNanos();
@@ -215,7 +217,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
     timers.startSingleTimer(Step.QUERY, BACKOFF.delay(retries++));
   }
 
-  /** Removes the setting, and repeats that until all partitions have confirmed it. */
+  /** Removes the {@code discovering} setting, and retries until all partitions have confirmed. */
   private void finish() {
     timers.startSingleTimer(Step.FINISH, CHANGE_TIMEOUT);
     ActorRef<Command> self = getContext().getSelf();

@@ -16,16 +16,22 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 
-/** Tracks which state of a topic its partitions and gateways have reported. Not thread-safe. */
+/**
+ * Tracks which revision of a topic's state each partition and gateway has confirmed. Not
+ * thread-safe.
+ */
 final class Convergence {
-  /** A node uses one gateway at a time, but a request of an earlier one can arrive late. */
+  /**
+   * How many gateways are tracked per node. A node uses one gateway at a time, but a late request
+   * from a previous gateway must not evict the current one.
+   */
   private static final int GATEWAYS_PER_NODE = 3;
 
   private final Map<Integer, Converged> reports = new HashMap<>();
-  private final BitSet reminded = new BitSet(); // since their last report
+  private final BitSet reminded = new BitSet(); // partitions reminded since their last report
   private final Map<ActorRef<Notice>, Long> gateways = new LinkedHashMap<>(); // oldest first
 
-  /** Records a report. It may be older than the last, if the partition has restarted. */
+  /** Records a partition's report. After a partition restarts, its revision may go backward. */
   void add(Converged report) {
     reports.put(report.partition(), report);
     reminded.clear(report.partition());
@@ -35,7 +41,7 @@ final class Convergence {
     reports.clear();
   }
 
-  /** Whether a partition may lack this state. */
+  /** Whether the partition has not yet confirmed this revision of the topic's state. */
   boolean lags(int partition, TopicState topic) {
     return revision(partition, topic) < topic.revision();
   }
@@ -47,8 +53,9 @@ final class Convergence {
   }
 
   /**
-   * Whether to repeat the state ahead of a request. That happens once until the partition reports,
-   * because the state can be large, and thousands of requests may wait for a failover.
+   * Whether to resend the topic's state to a lagging partition ahead of a request. Returns true
+   * only once between two reports of the partition, because the state can be large, and thousands
+   * of requests may be waiting during a failover.
    */
   boolean tryRemind(int partition, TopicState topic) {
     if (reminded.get(partition) || !lags(partition, topic)) {
@@ -66,7 +73,10 @@ final class Convergence {
         .orElse(-1);
   }
 
-  /** The channels that all partitions report under this state; see {@link Converged#absent}. */
+  /**
+   * The channels that every partition reports as {@link Converged#absent}. Empty until all
+   * partitions have confirmed the topic's current revision.
+   */
   Set<ChannelName> absentFromAll(TopicState topic) {
     Set<ChannelName> absent = new TreeSet<>();
     if (reportedByAll(topic) >= topic.revision()) {
@@ -91,7 +101,7 @@ final class Convergence {
     gateways.computeIfPresent(report.gateway(), (any, known) -> Math.max(known, report.revision()));
   }
 
-  /** The gateways that may lack a revision. */
+  /** The gateways that have not yet confirmed this revision. */
   List<ActorRef<Notice>> gatewaysBelow(long revision) {
     return gateways.keySet().stream().filter(each -> gateways.get(each) < revision).toList();
   }

@@ -11,11 +11,14 @@ import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The first write of a topic, which includes all that it inherits from other servers. */
+/** Builds the events that create a topic, including everything it inherits from other servers. */
 final class NewTopic {
   private NewTopic() {}
 
-  /** Starts with {@link TopicEvent.TopicCreated}. An inherited setting may add the overflow. */
+  /**
+   * The events, starting with {@link TopicEvent.TopicCreated}. An inherited setting may add an
+   * overflow partition.
+   */
   static List<TopicEvent> events(TopicName name, TopicSpec spec, Listing listing, long nowMillis) {
     List<TopicEvent> events = new ArrayList<>();
     events.add(
@@ -23,7 +26,7 @@ final class NewTopic {
             nowMillis, name.isEphemeral() ? new TopicSpec(1, spec.isOrdered()) : spec));
     listing.channels().stream().sorted().map(TopicEvent.ChannelCreated::new).forEach(events::add);
     if (!listing.isComplete()) {
-      boolean holds = listing.holdsDelivery() && !name.isEphemeral(); // which would drop messages
+      boolean holds = listing.holdsDelivery() && !name.isEphemeral(); // it would drop messages
       SettingValues discovering = SettingValues.of(TopicSettings.discovering(true));
       events.add(
           new TopicEvent.TopicConfigured(

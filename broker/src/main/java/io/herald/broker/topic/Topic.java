@@ -54,12 +54,12 @@ import java.util.function.Consumer;
  * <p>It loads the state, and then only executes the effects of {@link TopicLifecycle}.
  */
 public final class Topic extends AbstractOnMessageBehavior<Command> {
-  /** Continues in this actor after a read or write. */
+  /** Runs a callback inside this actor after an asynchronous read or write. */
   private record Resumed(Runnable next) implements Command {}
 
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-  /** The node on which topics run. */
+  /** The services that a topic needs from the node on which it runs. */
   public interface Host {
     /** Sends a command to the node's {@link ShardHost}. */
     void tell(ShardHost.Command command);
@@ -68,14 +68,18 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     void tell(PartitionId partition, PartitionProtocol.Command command);
 
     /**
-     * Completes a state that may have lost changes with what the partitions have.
+     * Repairs a topic state from which the store may have lost changes, using what the topic's
+     * partitions have stored.
      *
-     * @return fails if it must be repeated; with a {@link BrokerException} if clients should not
-     *     wait for that
+     * @return the repaired state. After a failure, the caller must retry. A {@link BrokerException}
+     *     means that clients should be rejected instead of waiting for the retry.
      */
     CompletionStage<TopicState> repair(TopicName topic, TopicState stored, Ownership ownership);
 
-    /** Reports why a topic or partition cannot be read; empty once it has been, or has stopped. */
+    /**
+     * Reports why a topic or partition cannot be read. An empty reason clears the report, after a
+     * successful read or when the actor stops.
+     */
     void unreadable(TopicOrPartition key, Optional<String> reason);
 
     /** Reports that a topic has opened, has new partitions or settings, or does not exist. */
@@ -195,7 +199,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     timers.startSingleTimer(new Resumed(this::repair), RETRY_DELAY);
   }
 
-  /** The senders of other commands repeat them. */
+  /** Rejects the commands that expect a reply. Other commands are dropped; their senders retry. */
   private static void reject(NodeMessage command, BrokerException refusal) {
     if (command instanceof Attach attach) {
       attach.user().tell(new TopicProtocol.NotCreated(refusal.getMessage()));
@@ -317,7 +321,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       return Optional.ofNullable(shared.reserve().refusal(key()));
     }
 
-    /** Only the statistics know of the ephemeral channels. */
+    /** Ephemeral channels are not in the stored state, so they are taken from the statistics. */
     @Override
     public Optional<String> reserve(TopicState topic, TopicSpec spec, Set<ChannelName> channels) {
       TopicStats stats = shared.stats().topics().get(name);

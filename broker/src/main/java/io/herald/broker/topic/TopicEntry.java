@@ -22,14 +22,14 @@ final class TopicEntry {
 
   int consumers;
   int idleTicks;
-  int shutTicks; // since the topic was last open
-  private volatile boolean isUsed; // since the last tick
+  int shutTicks; // ticks since the topic was last open
+  private volatile boolean isUsed; // whether it was used since the last tick
 
   TopicEntry(ActorRef<TopicProtocol.Command> gateway) {
     this.gateway = gateway;
   }
 
-  /** Notes a use. Thread-safe, and writes only once per tick. */
+  /** Marks the topic as used. Thread-safe, and writes the volatile flag only once per tick. */
   void used() {
     if (!isUsed) {
       isUsed = true;
@@ -50,7 +50,6 @@ final class TopicEntry {
     shutTicks = phase == Phase.OPENING ? shutTicks + 1 : 0;
   }
 
-  /** Removes and returns the waiting callers. */
   List<Topics.Caller> takeWaiting() {
     List<Topics.Caller> taken = List.copyOf(waiting);
     waiting.clear();

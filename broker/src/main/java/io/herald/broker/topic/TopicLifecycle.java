@@ -52,9 +52,9 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
- * The rules of a topic's lifecycle: each input changes the phase and returns the {@link Effect}s
- * that {@link Topic} executes. It has no clock and does no I/O, and uses actor references only as
- * addresses. Not thread-safe.
+ * The state machine of a topic's lifecycle: each input changes the phase and returns the {@link
+ * Effect}s that {@link Topic} executes. It has no clock and does no I/O, and uses actor references
+ * only as addresses. Not thread-safe.
  *
  * <pre>
  * phase     input                    next      effects
@@ -81,27 +81,29 @@ import java.util.stream.IntStream;
  * any       Leave                    STOPPED   once no write or purge is in progress
  * </pre>
  *
- * <p><b>Waiting.</b> The {@code ShardHost} holds back all commands from the start, and from each
- * "hold", until the next "resume". If the topic stops instead, they go to its successor. Here, a
- * command waits only for the write in progress.
+ * <p><b>Waiting.</b> The {@code ShardHost} buffers the topic's commands at startup and after each
+ * "hold" effect, until the next "resume" effect. If the topic's actor stops instead, the commands
+ * go to its successor. In this class, a command waits only for the write in progress.
  *
- * <p><b>Convergence.</b> "Send the state" goes to each partition and gateway that has not reported
- * it, and is repeated until all have. The topic never waits for a partition to start. A deletion is
- * a state like any other, except that a partition reports it only after it has purged its data.
+ * <p><b>Convergence.</b> "Send the state" sends the topic's state to each partition and gateway
+ * that has not confirmed it, and repeats until all have. The topic never waits for a partition to
+ * start. A deletion is a state like any other, except that a partition confirms it only after
+ * purging its data.
  *
- * <p><b>A deletion during a start</b> therefore needs no rule. The client's request waits in {@link
- * Topics} until its gateway has reached the topic and its partitions, and fails if that takes too
- * long. Its {@link TopicDeletion} then repeats Delete, with the topic's incarnation. If the topic
- * is LOADING again by then, the command waits in the host. If it is CREATING, the command is for an
- * earlier incarnation and is ignored. A partition that is still starting gets the deleted state
- * once it has started, and the topic stays DELETING until then, even across a crash.
+ * <p><b>A deletion during a start</b> therefore needs no special handling. The client's request
+ * waits in {@link Topics} until its gateway has reached the topic and its partitions, and fails if
+ * that takes too long. A {@link TopicDeletion} then keeps sending Delete, with the topic's
+ * incarnation. If the topic is LOADING again by then, the command waits in the {@code ShardHost}.
+ * If it is CREATING, the command is for an earlier incarnation and is ignored. A partition that is
+ * still starting gets the deleted state once it has started, and the topic stays DELETING until
+ * then, even across a crash.
  *
- * <p><b>Late requests.</b> A conditional request is checked when its turn comes, not when it
- * arrives, because it could otherwise wait behind its own retry.
+ * <p><b>Late requests.</b> The version condition of a request is checked when the request is
+ * executed, not when it arrives, because it may be queued behind its own retry.
  *
- * <p><b>Failed writes.</b> A repair, creation, deletion or purge is repeated until it succeeds. The
- * caller of any other change learns that its outcome is unknown, and the topic adopts what the
- * store has.
+ * <p><b>Failed writes.</b> A repair, creation, deletion or purge is retried until it succeeds. For
+ * any other change, the caller is told that the outcome is unknown, and the topic reloads its state
+ * from the store.
  */
 final class TopicLifecycle {
   enum Phase {
@@ -116,26 +118,28 @@ final class TopicLifecycle {
     STOPPED
   }
 
-  /** What the rules need to know of their node. */
+  /** What the state machine needs from the node on which it runs. */
   interface Node {
     /** Whether the node still leads the topic's shard. */
     boolean isLeader();
 
-    /** The time since the epoch. */
     long millis();
 
     long monotonicMillis();
 
-    /** Why it is pointless to wait for one of these partitions; empty if it is not. */
+    /**
+     * Why one of these partitions is known to be unavailable; empty if they are worth waiting for.
+     */
     Optional<String> unavailableReason(int... partitions);
 
     /** Why the disk has no room for a new topic; empty if it has. */
     Optional<String> diskRefusal();
 
     /**
-     * Reserves memory for what a topic lacks of these partitions and channels.
+     * Reserves memory for the partitions in {@code spec} and the {@code channels} that the topic
+     * does not have yet.
      *
-     * @return why there is none; empty if it is reserved
+     * @return why the memory is not available; empty if it was reserved
      */
     Optional<String> reserve(TopicState topic, TopicSpec spec, Set<ChannelName> channels);
   }
@@ -151,7 +155,7 @@ final class TopicLifecycle {
   /** The result of {@link Store}; empty if it has failed, with an unknown outcome. */
   record Stored(Optional<TopicState> state) implements Command {}
 
-  /** All commands that precede a {@link Hold} have arrived. */
+  /** Confirms a {@link Hold}: the host has delivered all earlier commands and buffers new ones. */
   record Held(long round) implements Command {}
 
   record Purged() implements Command {}
@@ -171,7 +175,7 @@ final class TopicLifecycle {
   /** Passes a command on to the topic's next actor, on any node. */
   record Forward(Command command) implements Effect {}
 
-  /** Stores events atomically. Without events, it reads what a failed write has left. */
+  /** Stores events atomically. An empty list only reloads the state after a failed write. */
   record Store(List<TopicEvent> events) implements Effect {}
 
   /** Asks other servers for the channels and settings that the new topic inherits. */
@@ -197,7 +201,7 @@ final class TopicLifecycle {
 
   private static final Backoff RESEND = new Backoff(Duration.ofSeconds(3), Duration.ofSeconds(30));
 
-  /** The first pause between attempts to passivate a topic that no client has used. */
+  /** The initial backoff between attempts to passivate a topic that no client has used. */
   private static final Duration IDLE_RETRY_DELAY = Duration.ofMillis(200);
 
   private record Write(List<TopicEvent> events, Optional<Ask> caller) {}
@@ -207,18 +211,18 @@ final class TopicLifecycle {
   private final Duration idleTimeout;
   private final Node node;
   private final Convergence convergence = new Convergence();
-  private final Set<Command> changes = new LinkedHashSet<>(); // without their retries
+  private final Set<Command> changes = new LinkedHashSet<>(); // queued; the set merges retries
   private final Set<ActorRef<Description>> deletions = new LinkedHashSet<>(); // await the purge
   private List<Effect> effects = new ArrayList<>();
 
   private Phase phase = Phase.LOADING;
   private TopicState state = TopicState.NONE; // as stored
-  private Write write; // null unless one is in progress
-  private long announcedRevision; // the last one that concerned gateways
-  private int resends; // 0 while the timer is off
+  private Write write; // null unless a write is in progress
+  private long announcedRevision; // the latest revision that affects gateways
+  private int resends; // 0 while the resend timer is off
   private boolean isLeaving;
 
-  private long round; // identifies the latest query or hold
+  private long round; // identifies the latest Passivate command or Hold effect
   private CheckIdle check; // null unless QUERYING or HOLDING
   private int missingReplies;
   private int idleRetries;
@@ -253,7 +257,7 @@ final class TopicLifecycle {
     return takeEffects();
   }
 
-  /** The last effects of an actor that has stopped, in any phase. */
+  /** Returns the final effects after the actor has stopped, in whichever phase. */
   List<Effect> stopped() {
     if (write != null) {
       write.caller().filter(ask -> !ask.request().isRetryable()).ifPresent(this::refuseUnconfirmed);
@@ -297,7 +301,7 @@ final class TopicLifecycle {
     } else if (input == Wake.INSTANCE) {
       onWake();
     } else if (input == Timer.IDLE) {
-      reopen(); // replaces a query whose replies were lost
+      reopen(); // abandons an idle check whose replies were lost
       onCheckIdle(new CheckIdle(idleTimeout.toMillis(), null));
     } else if (input instanceof CheckIdle wanted) {
       onCheckIdle(wanted);
@@ -346,7 +350,7 @@ final class TopicLifecycle {
     }
   }
 
-  /** Enters the phase that a stored state calls for. */
+  /** Adopts a stored state, and enters the corresponding phase. */
   private void adopt(TopicState stored) {
     TopicState before = state;
     state = stored;
@@ -384,7 +388,7 @@ final class TopicLifecycle {
     } else if (phase == Phase.PURGING) {
       effects.add(new Purge());
     } else if (phase == Phase.HOLDING && mayPassivate()) {
-      askToPassivate(false); // one that has been used since declines, and keeps running alone
+      askToPassivate(false); // a partition that was used meanwhile keeps running
       phase = Phase.STOPPED;
     } else {
       reopen();
@@ -393,7 +397,10 @@ final class TopicLifecycle {
 
   // ---- creation
 
-  /** A deposed topic does not reply, because it may miss a re-creation. Gateways retry. */
+  /**
+   * Handles a gateway's request to attach. A former leader does not reply, because the new leader
+   * may have re-created the topic. The gateway then retries.
+   */
   private void onAttach(Attach attach) {
     if (!node.isLeader()) {
       return;
@@ -412,7 +419,7 @@ final class TopicLifecycle {
         effects.add(new Resume());
         effects.add(new QueryServers(attach));
       }
-    } else if (phase == Phase.DELETING) { // it re-creates the topic once that is gone
+    } else if (phase == Phase.DELETING) { // the gateway re-creates the topic afterward
       node.unavailableReason(indexes())
           .ifPresent(reason -> effects.add(new Send<>(attach.user(), new Refused(reason))));
     }
@@ -487,18 +494,21 @@ final class TopicLifecycle {
       }
     } catch (BrokerException refusal) {
       refuse(ask, refusal);
-    } catch (RuntimeException bug) { // in the request's code, before anything has changed
+    } catch (RuntimeException bug) { // thrown by the request's code; nothing has changed yet
       effects.add(new Warn("failed to handle a request", bug));
       refuse(ask, BrokerException.notStored("internal error; see the log of the topic's node"));
     }
   }
 
-  /** Such a request does not wait, so consumers can subscribe while writes fail. */
+  /**
+   * Whether the request produces no events. Such a request does not wait for the write in progress,
+   * so consumers can subscribe even while writes fail.
+   */
   private boolean storesNothing(TopicRequest request) {
     try {
       return request.events(state).isEmpty();
     } catch (BrokerException refusal) {
-      return false; // the write may remove the reason
+      return false; // the request may be valid after the write in progress
     }
   }
 
@@ -507,7 +517,7 @@ final class TopicLifecycle {
     if (!ask.ifVersion().orElse(version).equals(version)) {
       effects.add(new Send<>(ask.replyTo(), new PartitionReply.Outdated(version)));
     } else if (ask.request() instanceof DeleteChannel delete && delete.isMissingIn(state)) {
-      // The partitions answer, because an earlier deletion may not have reached them all.
+      // Ask the partitions anyway, because an earlier deletion may not have reached them all.
       apply(new Ask(new PartitionRequest.AwaitChannel(delete.channel()), ask.replyTo()));
     } else {
       apply(ask);
@@ -524,7 +534,8 @@ final class TopicLifecycle {
     }
     Set<ChannelName> opened =
         ask.request().inPartitions() instanceof OpenChannels open ? open.channels() : Set.of();
-    // A partition that is merely cut off from this node would accept messages without the channel.
+    // Adding a channel requires all partitions. One that is only unreachable from this node
+    // would keep accepting messages that the new channel would miss.
     boolean addsChannel =
         opened.stream().anyMatch(each -> !events.isEmpty() || state.origin(each).isPending());
     Optional<String> refusal =
@@ -556,7 +567,7 @@ final class TopicLifecycle {
     }
     effects.add(new Send<>(ask.replyTo(), new PartitionReply.Expected(partitions, isStored)));
     for (int index : partitions) {
-      if (!isStored && convergence.tryRemind(index, state)) { // a change has just sent it
+      if (!isStored && convergence.tryRemind(index, state)) { // a write has just sent the state
         tellPartition(index, new PartitionProtocol.Converge(state));
       }
       tellPartition(index, new PartitionProtocol.Ask(request, state.revision(), ask.replyTo()));
@@ -594,10 +605,13 @@ final class TopicLifecycle {
     deletions.forEach(each -> effects.add(new Send<>(each, NotDescribed.INSTANCE)));
   }
 
-  /** A deletion is complete only when no partition can accept another message. */
+  /**
+   * Tells a {@code TopicDeletion} whether the topic still exists. It counts as existing until it is
+   * purged, because a deletion is complete only when no partition can accept another message.
+   */
   private void describeForDeletion(Describe describe) {
     if (!node.isLeader() || changes.size() + deletions.size() >= CHANGES_MAX) {
-      return; // the sender repeats it
+      return; // the sender retries
     } else if (phase == Phase.OPEN && changes.contains(new Delete(state.incarnation()))) {
       changes.add(describe);
       return;
@@ -630,7 +644,7 @@ final class TopicLifecycle {
     effects.add(new Schedule(Timer.RESEND, RESEND.exactDelay(retries)));
   }
 
-  /** The state also starts a partition that has moved. */
+  /** Resends the state to all partitions, which also starts any that have moved to another node. */
   private void onWake() {
     reopen();
     if (phase == Phase.OPEN) {
@@ -639,7 +653,7 @@ final class TopicLifecycle {
     }
   }
 
-  /** A starting partition repeats this until it has a reply. */
+  /** Replies to a starting partition's request for the state, which it retries until answered. */
   private void onDescribe(Describe describe) {
     int index = describe.partition();
     boolean exists =
@@ -659,7 +673,10 @@ final class TopicLifecycle {
     }
   }
 
-  /** Acts on what all partitions agree on. */
+  /**
+   * Takes the steps that need a matching report from every partition: purging a deleted topic,
+   * confirming new channels, and cleaning up unused channels.
+   */
   private void applyReports() {
     if (phase == Phase.DELETING && lagging().findAny().isEmpty()) {
       hold(Phase.PURGING);
@@ -671,7 +688,7 @@ final class TopicLifecycle {
       events.add(new TopicEvent.ChannelsConfirmed(reported));
     }
     for (ChannelName channel : convergence.absentFromAll(state)) {
-      // A new ephemeral channel must not inherit the pause of one that has lost its consumers.
+      // Unpause an ephemeral channel that is gone, so that a re-created one starts unpaused.
       events.add(channel.isEphemeral() ? PauseChannel.event(channel, false) : expiryStep(channel));
     }
     if (!events.isEmpty()) {
@@ -714,7 +731,7 @@ final class TopicLifecycle {
     reopen();
   }
 
-  /** The timer's checks have no {@code replyTo}. */
+  /** Starts to passivate the topic if it is idle. A timer's check has a null {@code replyTo}. */
   private void onCheckIdle(CheckIdle wanted) {
     if (check != null) {
       effects.add(new Send<>(wanted.replyTo(), Done.getInstance()));
@@ -768,7 +785,10 @@ final class TopicLifecycle {
     }
   }
 
-  /** A topic that was started without a client tries again soon, because its work is brief. */
+  /**
+   * Schedules the next idle check. If no client has used the topic, it was started only for brief
+   * background work, so it is checked again soon.
+   */
   private void checkLater() {
     endCheck();
     var backoff = new Backoff(IDLE_RETRY_DELAY, idleTimeout.dividedBy(2));

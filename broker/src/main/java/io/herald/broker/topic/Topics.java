@@ -67,14 +67,16 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * The one place where this node's clients wait for a topic; see {@link #admit}. Publishes to an
- * open topic do not pass through this actor; see {@link TopicDirectory}.
+ * Opens topics for this node's clients, and is the only place where their requests wait for a
+ * topic; see {@link #admit}. Publishes to an open topic bypass this actor; see {@link
+ * TopicDirectory}.
  *
- * <p>A topic has a gateway only while this node uses it. One without waiting callers and consumers
- * is released when it loses its topic, or shortly before the idle timeout.
+ * <p>A topic has a gateway only while this node uses it. A gateway that has no waiting callers and
+ * no consumers is released when it loses contact with its topic, or shortly before the idle
+ * timeout.
  */
 public final class Topics extends AbstractOnMessageBehavior<Command> {
-  /** Continues in this actor after a reply or a delay. */
+  /** Runs a callback inside this actor after a reply or a delay. */
   private record Resumed(Runnable next) implements Command {}
 
   private record ConsumerLeft(ActorRef<ConnectionMessage> connection) implements Command {}
@@ -84,7 +86,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     /**
      * The gateway that represents a topic on this node, and reports to {@code topics}.
      *
-     * @param creation how the topic is created if it does not exist; empty if it is not
+     * @param creation how to create the topic if it does not exist; empty to never create it
      * @throws BrokerException while the node is starting
      */
     Behavior<TopicProtocol.Command> gateway(
@@ -93,10 +95,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     /** Sends a command to a topic on any node, and starts it if necessary. Thread-safe. */
     void tell(TopicName name, TopicProtocol.Command command);
 
-    /** How a request is repeated while its replies are missing. */
+    /** The retry policy for requests that get no reply. */
     Retry retry();
 
-    /** The time that a caller has for its wait and its reply together. */
+    /** The total time allowed for a request, including the wait for its topic to open. */
     Duration timeout(boolean isChange);
 
     /** Why this node cannot use the store; empty if it can. */
@@ -106,7 +108,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** The properties of a new topic, and whether a full disk prevents its creation. */
   public record Creation(TopicSpec spec, boolean needsSpace) {}
 
-  /** A client's operation. It ends in exactly one of its actions. */
+  /**
+   * A client request that needs an open topic. It ends with a call to {@code onOpen}, {@code
+   * onMissing} or {@code onRefused}, and only one of them.
+   */
   final class Caller {
     private final TopicName topic;
     private final Consumer<BrokerException> onRefused;
@@ -115,9 +120,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     private Runnable onMissing;
     private Optional<Creation> creation = Optional.empty();
     private Duration timeout = router.timeout(true);
-    private boolean mayBeStored; // so a timeout leaves its outcome unknown
+    private boolean mayBeStored; // if true, a timeout means that the outcome is unknown
 
-    /** The partitions that it needs; null if any will do. */
+    /** The partitions that the request needs; null if any partition will do. */
     private Function<TopicSpec, int[]> partitions;
 
     private Caller(TopicName topic, Consumer<BrokerException> onRefused) {
@@ -152,13 +157,16 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Maximum number of callers that wait for one topic; more than a node has connections. */
+  /** Maximum number of callers that wait for one topic. It exceeds a node's connection count. */
   private static final int WAITING_MAX = 100_000;
 
   /** Timeout for creating a subscriber's channel. */
   private static final Duration CHANNEL_TIMEOUT = Duration.ofSeconds(5);
 
-  /** The timeout if the partitions already have the channel and therefore do not need the topic. */
+  /**
+   * A shorter timeout for a channel that all partitions already have, because the subscription can
+   * then proceed without the topic's reply.
+   */
   private static final Duration KNOWN_CHANNEL_TIMEOUT = Duration.ofSeconds(1);
 
   private static final int CHANNEL_ATTEMPTS = 6;
@@ -170,7 +178,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** The interval at which all gateways and waiting callers are checked. */
   private static final Duration TICK = Duration.ofSeconds(1);
 
-  /** The limit while the store is unavailable to this node, in which case no topic can start. */
+  /**
+   * Ticks that a topic may remain unopened before its callers are rejected, if this node cannot use
+   * the store. No topic can start without the store.
+   */
   private static final int SHUT_TICKS_MAX_WITHOUT_STORE = 3;
 
   /** Ticks after which the node logs that clients are waiting. */
@@ -182,11 +193,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private final Map<TopicName, TopicEntry> entries = new HashMap<>();
   private final Consumer<ConnectionMessage> connections;
 
-  /** The connections that keep a gateway, because they have subscribed through it. */
+  /** The topic of each subscribed connection. A subscription keeps the topic's gateway running. */
   private final Map<ActorRef<ConnectionMessage>, TopicEntry> consumers = new HashMap<>();
 
   private final LogLimit waitingLog = new LogLimit(Duration.ofSeconds(10));
-  private long publishes; // without an NSQ connection
+  private long publishes; // counts publishes that did not arrive on an NSQ connection
   private long ticks;
   private boolean isTicking;
   private boolean isDraining;
@@ -258,7 +269,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   // ---- waiting
 
-  /** Serves a caller, rejects it, or lets it wait for the next tick or report of its gateway. */
+  /**
+   * Serves a caller, rejects it, or queues it. A queued caller is checked again at the next tick or
+   * when the topic's gateway reports.
+   */
   private void admit(Caller caller) {
     try {
       Optional<String> refusal = refusal(caller, entries.get(caller.topic));
@@ -287,7 +301,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Why a caller can neither be served nor wait; {@code entry} may be null. */
+  /** Why the caller must be rejected, if it must. {@code entry} may be null. */
   private Optional<String> refusal(Caller caller, TopicEntry entry) {
     TopicDirectory directory = shared.directory();
     if (isDraining) {
@@ -350,7 +364,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Gateways would keep requesting partitions that are no longer hosted on any node. */
+  /**
+   * Rejects all waiting callers and stops the gateways for shutdown. Otherwise, gateways would keep
+   * requesting partitions that no node hosts anymore.
+   */
   private void onDrain(Drain drain) {
     isDraining = true;
     shared.directory().drain();
@@ -368,7 +385,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     return new Caller(topic, error -> replyTo.tell(StatusReply.error(error)));
   }
 
-  /** The reason for an NSQ client, which gets that of nsqd while the node is stopping. */
+  /** The error text for an NSQ client. While the node is stopping, it is the same as nsqd's. */
   private static String reason(BrokerException error) {
     return error.reason() == Reason.EXITING ? EXITING : error.getMessage();
   }
@@ -380,7 +397,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         .whenOpen(entry -> open.replyTo().tell(new TopicOpened(topic)));
   }
 
-  /** A canceled publish releases its messages if the topic stays unavailable. */
+  /**
+   * Waits for the topic to open, and then publishes. If the client cancels and the topic stays
+   * unavailable, the messages are discarded after a grace period to free their memory.
+   */
   private void onPublish(Publish publish) {
     AtomicReference<Publish> waiting = new AtomicReference<>(publish);
     Supplier<Optional<Publish>> take = () -> Optional.ofNullable(waiting.getAndSet(null));
@@ -427,12 +447,12 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
                     new BrokerException(Reason.NOT_ORDERED, "the topic exists and is not ordered"));
               }
             });
-    caller.mayBeStored = true; // if it is waiting, because the gateway and the topic keep trying
+    caller.mayBeStored = true; // the creation may still succeed after a timeout
   }
 
   private void onDelete(DeleteTopic delete) {
     Caller caller = caller(delete.topic(), delete.replyTo());
-    caller.onMissing = () -> delete(delete, caller, () -> {}); // its deletion may be incomplete
+    caller.onMissing = () -> delete(delete, caller, () -> {}); // finish an earlier deletion
     caller
         .needing(TopicSpec::indexes)
         .whenOpen(entry -> delete(delete, caller, () -> close(delete.topic(), entry)));
@@ -458,8 +478,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * The caller's next request must not find the deleted topic, even if the gateway's notice is
-   * late.
+   * Closes a deleted topic's gateway without waiting for it to learn of the deletion, so that the
+   * caller's next request cannot find the topic.
    */
   private void close(TopicName name, TopicEntry deleted) {
     if (deleted.equals(entries.get(name))) {
@@ -533,7 +553,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     subscribe.consumer().connection().tell(new SubscribeFailed(reason));
   }
 
-  /** Rejects a subscriber that names a missing partition, or has no memory for its partitions. */
+  /**
+   * Reserves memory for the subscriber's partitions. Rejects the subscriber and returns false if
+   * the partition that it names does not exist, or if memory is low.
+   */
   private static boolean fits(Subscribe subscribe, TopicSpec spec) {
     if (subscribe.partition() >= spec.partitions()) {
       var missing = BrokerException.noPartition(subscribe.partition(), spec.partitions());
@@ -551,7 +574,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     if (subscribe.channel().isEphemeral()
         && !subscribe.isForAll()
         && !subscribe.topic().isEphemeral()) {
-      // The partition creates it. In the others, no consumer would ever leave and delete it.
+      // Only the subscribed partition creates this ephemeral channel. In other partitions, it
+      // would never be deleted, because that happens when its last consumer leaves.
       join(subscribe, entry);
     } else if (fits(subscribe, entry.spec)) {
       ActorRef<Command> self = getContext().getSelf();
@@ -568,8 +592,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Whether this node knows that all partitions have the channel, so that its consumers need not
-   * wait for one on a failed node. Partitions create ephemeral channels themselves.
+   * Whether this node knows that all partitions have the channel, so that consumers need not wait
+   * for a partition on a failed node. Always true for ephemeral channels, which partitions create
+   * themselves.
    */
   private boolean isKnown(Subscribe subscribe) {
     return subscribe.channel().isEphemeral()
@@ -586,11 +611,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private void onChannelOpened(
       Subscribe subscribe, Caller caller, TopicEntry entry, int attempt, StatusReply<?> reply) {
     Reason error = reply.isError() ? ((BrokerException) reply.getError()).reason() : null;
-    boolean isUnknown = error == Reason.OUTCOME_UNKNOWN; // creating it twice does no harm
+    boolean isUnknown = error == Reason.OUTCOME_UNKNOWN; // safe to retry
     if (!entry.equals(entries.get(subscribe.topic()))) {
       admit(caller);
     } else if (error == Reason.TOPIC_NOT_FOUND) {
-      entry.waiting.add(caller); // until the gateway has learned of the deletion
+      entry.waiting.add(caller); // wait until the gateway learns that the topic was deleted
     } else if (reply.isSuccess() || (isUnknown && isKnown(subscribe))) {
       join(subscribe, entry);
     } else if (attempt < CHANNEL_ATTEMPTS && (isUnknown || error == Reason.NOT_AVAILABLE)) {
@@ -667,7 +692,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       shared.directory().remove(name);
       entry.phase = Phase.OPENING;
       if (entry.hasClients()) {
-        entry.gateway.tell(Demand.SUBSCRIBED); // waiting callers have made their own demand
+        entry.gateway.tell(Demand.SUBSCRIBED); // waiting callers have already sent Demand.WAITING
       } else if (unavailable.isDetached()) {
         remove(name).gateway.tell(TopicProtocol.Release.INSTANCE);
       }
@@ -686,7 +711,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     entry.takeWaiting().forEach(this::admit);
   }
 
-  /** Publishers poll the directory for a missing partition, so the first use makes it urgent. */
+  /**
+   * Returns the callback that runs on each use of the topic. If some partitions are not located
+   * yet, the first use also tells the gateway to locate them urgently, because publishers only poll
+   * the directory for them.
+   */
   private static Runnable onUse(
       TopicEntry entry, OpenTopic topic, ActorRef<TopicProtocol.Command> gateway) {
     if (topic.partitions().size() >= topic.spec().indexes().length) {
@@ -701,7 +730,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     };
   }
 
-  /** A gateway that has been open also closes if the topic was re-created. */
+  /**
+   * Handles a gateway that has closed because its topic does not exist. If the topic had been open,
+   * it may have been re-created instead, so its callers are retried.
+   */
   private void onClosed(TopicName name, TopicEntry entry) {
     shared.stats().traffic().closed(name);
     for (Caller caller : entry.takeWaiting()) {
@@ -713,7 +745,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Waiting callers are rejected, because a gateway that always fails would keep the node busy. */
+  /**
+   * Handles a crashed gateway. Its callers are rejected rather than retried, because a gateway that
+   * always crashes would otherwise restart in a busy loop.
+   */
   private void onFailed(TopicName name) {
     getContext()
         .getLog()

@@ -33,7 +33,7 @@ public record DeflateLayer(int level) implements TransportLayer {
 
     private final Inflater inflater = new Inflater(true);
 
-    /** The buffer that the inflater reads from; null if it needs the next one. */
+    /** The buffer that the inflater is reading; null if the inflater needs more input. */
     private ByteBuf current;
 
     /** Whether the inflater has read all of {@link #current} and has no more output for it. */
@@ -156,7 +156,7 @@ public record DeflateLayer(int level) implements TransportLayer {
         output.release();
         return false;
       }
-      output.writerIndex(count).capacity(count); // the socket counts only readable bytes
+      output.writerIndex(count).capacity(count); // backpressure ignores unused capacity
       context.write(output, context.voidPromise());
       return count == BUFFER_BYTES;
     }

@@ -17,7 +17,7 @@ import java.util.Deque;
 abstract class PausableInput extends ChannelDuplexHandler {
   private final Deque<ByteBuf> waiting = new ArrayDeque<>();
   private final ClientMemory memory = ClientMemory.ofThisProcess();
-  private boolean isRefused; // permanently, because later input would have a gap
+  private boolean isRefused; // never reset: after a dropped chunk, the stream has a gap
   private long waitingBytes;
   private long countedBytes; // see ClientMemory.recount
   private boolean wanted;
@@ -89,7 +89,7 @@ abstract class PausableInput extends ChannelDuplexHandler {
     ByteBuf piece = next(context, waiting);
     count(waiting.stream().mapToLong(ByteBuf::readableBytes).sum());
     if (piece != null) {
-      wanted = false; // before the call, because it may request the next read
+      wanted = false; // cleared first, because the next handler may call read() again
       context.fireChannelRead(piece);
       context.fireChannelReadComplete();
     } else if (end != null) {

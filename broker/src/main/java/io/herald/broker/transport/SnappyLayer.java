@@ -20,8 +20,8 @@ public record SnappyLayer() implements TransportLayer {
   }
 
   /**
-   * Feeds the Netty decoder small pieces, because it always decompresses its entire input, and one
-   * byte can expand to 21.
+   * Feeds the Netty decoder small pieces, because it always decompresses its entire input, and
+   * Snappy data can expand 21-fold.
    */
   private static final class Slices extends PausableInput {
     private static final int SLICE_BYTES = 4 * 1024;

@@ -99,7 +99,7 @@ public record TlsLayer(
 
     /**
      * Disconnects a client that keeps requesting key updates without reading the replies. Netty
-     * writes them regardless of backpressure, and each holds a buffer of 2 KiB. Also enforces
+     * writes the replies regardless of backpressure, and each retains a 2 KiB buffer. Also enforces
      * {@link #CONTROL_RECORDS_MAX}.
      */
     @Override
@@ -109,9 +109,9 @@ public record TlsLayer(
       long writesBefore = writes;
       long unsentBefore = unsentBytes(context);
       int available = in.readableBytes();
-      super.decode(context, in, out); // one record at most
+      super.decode(context, in, out); // decodes at most one TLS record
       controlRecords += in.readableBytes() < available ? 1 : 0;
-      if (isEstablished && writes == writesBefore) { // otherwise the output is the application's
+      if (isEstablished && writes == writesBefore) { // do not count application output
         replyBytes =
             (unsentBefore == 0 ? 0 : replyBytes) + Math.max(0, unsentBytes(context) - unsentBefore);
       }
@@ -127,8 +127,8 @@ public record TlsLayer(
     }
 
     /**
-     * Handles an exception. A handshake can still fail on its own thread after the client has
-     * disconnected, which is not an error.
+     * Ignores exceptions once the handler has been removed. A handshake task can still fail on its
+     * thread after the client has disconnected, which is not an error.
      */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {

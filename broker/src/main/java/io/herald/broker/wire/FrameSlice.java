@@ -50,7 +50,7 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return new FrameSlice(frames, 0, frames.length, count);
   }
 
-  /** A copy of the frames in which each body is an event. */
+  /** A copy of the frames in which each body is wrapped in a CloudEvents envelope. */
   public FrameSlice wrapped(long firstOffset, MessageBatch batch, CloudEvents envelope) {
     byte[] frames =
         envelope.wrap(

@@ -41,7 +41,7 @@ public final class Shapes {
         .visibility(PropertyAccessor.IS_GETTER, Visibility.NONE)
         .visibility(PropertyAccessor.FIELD, Visibility.ANY)
         .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
-        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES); // sent by newer nodes
+        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES); // newer nodes add some
   }
 
   /** Adds a type that is serialized as a string, including as a map key. */

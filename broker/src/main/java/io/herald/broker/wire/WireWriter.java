@@ -26,7 +26,6 @@ public final class WireWriter extends VarintWriter {
   private final ActorRefResolver refs;
   private final List<Bulk> bulk = new ArrayList<>(1);
 
-  /** Message data that is copied only once, into the output buffer. */
   interface Bulk {
     int sizeBytes();
 

@@ -139,8 +139,9 @@ public final class YouzanCommands implements Administration {
   }
 
   /**
-   * An ephemeral channel stays wherever it never gets a consumer. It is therefore created only in
-   * the consumer's partitions, and only if the start position is valid.
+   * Creates an ephemeral channel, but only in the consumer's partitions, and only if the start
+   * position is valid. A partition in which the channel never gets a consumer would never delete
+   * it.
    */
   private CompletionStage<Done> openEphemeral(Sub sub, SeekTarget target) {
     return openTopic(sub)
@@ -163,12 +164,16 @@ public final class YouzanCommands implements Administration {
   }
 
   private CompletionStage<?> order(Sub sub) {
-    // An ephemeral channel has no settings, and would stay wherever it never gets a consumer.
+    // Do not create an ephemeral channel here. It has no settings, and would never be deleted
+    // from partitions in which it gets no consumer.
     CompletionStage<?> opened = sub.channel().isEphemeral() ? openTopic(sub) : open(sub);
     return opened.thenCompose(done -> broker.change(sub.topic(), new OrderChannel(sub.channel())));
   }
 
-  /** As in Youzan's nsqd, only the first consumer chooses where the channel continues. */
+  /**
+   * Moves the channel to the consumer's start position. As in Youzan's nsqd, the position is
+   * ignored if the channel already has consumers.
+   */
   private CompletionStage<?> seek(Sub sub) {
     SeekTarget target;
     try {
@@ -186,7 +191,7 @@ public final class YouzanCommands implements Administration {
               if (counts.as(Consumers.class).values().stream().anyMatch(each -> each.count() > 0)) {
                 return CompletableFuture.completedStage(counts);
               }
-              // The protocol has no other way to confirm than to name the position.
+              // The protocol has no confirmation step, so naming a position confirms it.
               return new ChannelSeek(broker)
                   .seek(sub.topic(), sub.channel(), target, partition(sub), DiscardPolicy.CONFIRMED)
                   .thenApply(results -> logged(sub, results));
@@ -206,9 +211,9 @@ public final class YouzanCommands implements Administration {
   }
 
   /**
-   * Orders a channel by partition, unless it has an {@code order-by}. Channels of ordered topics
-   * get the setting too, because it keeps older messages from being repeated after a failover.
-   * Youzan's Java client rejects those.
+   * Sets a channel's {@code order-by} to partition order, unless it is already set. Channels of
+   * ordered topics get the setting too, because it prevents older messages from being redelivered
+   * after a failover, which Youzan's Java client would reject.
    */
   public record OrderChannel(ChannelName channel) implements Reconfiguration {
     @Override

@@ -17,14 +17,14 @@ import java.util.concurrent.CompletionStage;
  */
 public interface Leadership {
   /**
-   * The number of shards that this node knows of, which never decreases; 0 until a new node knows
-   * its cluster.
+   * The number of shards that this node knows of, which never decreases; 0 until a new node has
+   * learned its cluster's layout.
    */
   int shards();
 
   /**
-   * The zero-based shard of a topic or partition, once there are shards. Nothing else maps names to
-   * shards.
+   * The zero-based shard of a topic or partition. Call this only once there is at least one shard.
+   * This is the only mapping from names to shards.
    */
   int shardOf(TopicOrPartition key);
 
@@ -43,12 +43,12 @@ public interface Leadership {
     return Optional.empty();
   }
 
-  /** Whether {@link #shardOf} can return this shard. */
+  /** Whether this shard can contain topics, that is, whether {@link #shardOf} can return it. */
   default boolean holdsTopics(int shard) {
     return true;
   }
 
-  /** Sets the only listener, and reports the shards that this node leads from now on. */
+  /** Sets the single listener, which from now on is told of the shards that this node leads. */
   void listen(Listener listener);
 
   /** Whether shards may be moved to this node to balance the load. */
@@ -58,7 +58,7 @@ public interface Leadership {
 
   /**
    * The cluster addresses of the nodes that may lead a shard, including this node, which leads it
-   * now. Empty for a shard that can hold no topics.
+   * now. Empty for a shard that cannot contain topics.
    */
   default List<Endpoint> candidates(int shard) {
     return List.of();
@@ -66,7 +66,7 @@ public interface Leadership {
 
   /**
    * Whether the store itself gives a joining node its share of the shards, so that the balancer can
-   * ignore those without partitions.
+   * ignore shards without partitions.
    */
   default boolean spreadsEmptyShards() {
     return false;
@@ -98,26 +98,27 @@ public interface Leadership {
   record Leader(Endpoint node, long epoch) {}
 
   /**
-   * Receives changes of leadership, on any thread, and must not block. For each shard, {@link
-   * #elected} and {@link #resigned} alternate, and the next {@code elected} waits until the stage
-   * of {@code resigned} has completed. It may have the same epoch if a transfer failed.
+   * Receives leadership changes on any thread, and must not block. For each shard, {@link #elected}
+   * and {@link #resigned} alternate, and {@code elected} is not called again until the stage
+   * returned by {@code resigned} has completed. After a failed transfer, the same epoch may be
+   * reported again.
    */
   interface Listener {
     /** This node leads the shard, and can read everything that earlier leaders have stored. */
     void elected(int shard, Ownership ownership);
 
     /**
-     * This node must stop the shard's topics and partitions. In a planned transfer, the ownership
-     * is still valid and they may flush their cursors, until the returned stage completes or the
-     * transfer's deadline ends the ownership. Otherwise it has ended already.
+     * This node must stop the shard's topics and partitions. In a planned transfer, the {@code
+     * Ownership} stays valid so that they can flush their cursors, until the returned stage
+     * completes or the transfer's deadline passes. In any other case, it is already invalid.
      *
-     * @return completes when they have stopped; never fails
+     * @return completes when the topics and partitions have stopped; never fails
      */
     CompletionStage<Done> resigned(int shard);
 
     /**
-     * A transfer that is not urgent will follow. Stopping unused topics now shortens the pause for
-     * the others.
+     * Announces a non-urgent transfer of the shard. Stopping unused topics now shortens the
+     * downtime of the topics that are in use.
      *
      * @return completes within seconds; never fails
      */

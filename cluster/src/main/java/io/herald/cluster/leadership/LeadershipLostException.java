@@ -5,9 +5,9 @@ import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.Behaviors;
 
 /**
- * Thrown when this node may no longer own the data that an actor has just written, which
- * invalidates the write. The actor fails and restarts from the store when the node owns the data
- * again.
+ * Thrown when this node may no longer lead the shard to which an actor has just written, so that
+ * the write cannot be trusted. The actor fails, and restarts from the store when the node leads the
+ * shard again.
  */
 public final class LeadershipLostException extends RuntimeException {
   private static final long serialVersionUID = 1L;

@@ -6,12 +6,13 @@ import java.util.concurrent.CompletionStage;
 
 /** This node's leadership of a shard in one epoch, which may end at any time. */
 public interface Ownership {
-  /** Higher than the epochs of the shard's earlier leaders; 0 if there is only ever one. */
+  /** Higher than the epochs of the shard's earlier leaders; 0 if its leader can never change. */
   long epoch();
 
   /**
-   * When the shard was last recovered from a lost majority, in epoch milliseconds; 0 = never. Its
-   * newest writes may have been lost then, as in a restore.
+   * When the shard was last recovered after losing a majority of its replicas, in epoch
+   * milliseconds; 0 = never. Like a restore from a backup, such a recovery can lose the newest
+   * writes.
    */
   default long recoveredMillis() {
     return 0;

@@ -3,7 +3,7 @@ package io.herald.cluster.leadership;
 import io.herald.protocol.name.TopicName;
 
 /**
- * The unit of ownership: a topic, or a partition with its channels.
+ * The unit that is assigned to a shard: a topic, or a partition with its channels.
  *
  * @param partition the zero-based index; {@link #NONE} for the topic itself
  */

@@ -7,19 +7,20 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Decides when shards may move merely to balance the nodes, with any shared store. A new leader has
- * to load its topics. If that load costs it the shard, and a balancer moves the shard back, the
- * cluster never recovers. Balancing therefore waits until every reachable node is settled: it is
- * not loading, and has not lost shards repeatedly. Failovers and shutdowns never wait. Thread-safe.
+ * Decides when shards may be transferred merely to balance the nodes, with any shared store. A new
+ * leader has to load its topics. If that work overloads it so that it loses the shard, and a
+ * balancer then moves the shard back, the cluster never recovers. Balancing therefore waits until
+ * every reachable node is settled, which means that it is not loading topics and has not lost
+ * shards repeatedly. Failovers and shutdowns never wait. Thread-safe.
  */
 public final class TransferDamper {
-  /** A topic that cannot be loaded must not stop the balancing forever. */
+  /** How long loading can postpone balancing, because a topic may never finish loading. */
   static final Duration LOADING_MAX = Duration.ofMinutes(5);
 
-  /** One fault costs a node several shards, within this time. */
+  /** Shards that are lost within this time count as one loss, because they share a cause. */
   static final Duration SAME_FAULT = Duration.ofSeconds(10);
 
-  /** A loss counts as repeated within this time after the previous one and its cooldown. */
+  /** A loss counts as repeated if it occurs within this time after the previous loss's cooldown. */
   static final Duration MEMORY = Duration.ofMinutes(2);
 
   /** How long a node is unsettled after a repeated loss. */
@@ -52,7 +53,7 @@ public final class TransferDamper {
     return new TransferDamper(() -> false, () -> true, NodeClock::monotonicNanos);
   }
 
-  /** Records that this node was deposed, or gave up a shard because others could not reach it. */
+  /** Records that this node has lost a shard, or resigned because others could not reach it. */
   public synchronized void onShardLost() {
     long now = nanoTime.getAsLong();
     if (losses == 0 || now - lostAt >= SAME_FAULT.toNanos()) {
@@ -62,7 +63,9 @@ public final class TransferDamper {
     }
   }
 
-  /** Whether this node is loading topics, for at most five minutes in a row. */
+  /**
+   * Whether this node is loading topics. Returns false after five minutes of continuous loading.
+   */
   public synchronized boolean isLoading() {
     long now = nanoTime.getAsLong();
     if (loading.getAsBoolean()) {

@@ -49,7 +49,7 @@ public final class LeaseLeadership implements Leadership {
   /** How long a shard's topics may take to flush their cursors in a planned transfer. */
   static final Duration RESIGN_DEADLINE = Duration.ofSeconds(5);
 
-  /** How long it can take the other nodes to learn that this one is no longer settled. */
+  /** How long other nodes may take to learn from heartbeats that this node is unsettled. */
   private static final Duration HEARTBEAT_DELAY = Duration.ofSeconds(2);
 
   private final LeaseTable table;
@@ -69,10 +69,10 @@ public final class LeaseLeadership implements Leadership {
   private volatile Status status = Status.ACTIVE;
   private Supplier<Set<Endpoint>> reachableNodes; // null until started
   private Set<Endpoint> reachable = Set.of();
-  private Listener listener; // null until it is set
+  private Listener listener; // null until listen() is called
   private TransferDamper damper; // null until started
   private boolean isBalancingPostponed;
-  private int failures; // since the loop last succeeded
+  private int failures; // consecutive failures of the loop
   private long retryAt;
   private long lostAt;
   private boolean isPolling;
@@ -99,17 +99,17 @@ public final class LeaseLeadership implements Leadership {
     this.table = table;
     this.time = time;
     this.self = node.address();
-    // The loop also checks the other sessions, which must stay on schedule.
+    // Cap the backoff, because the loop must also check other nodes' sessions on schedule.
     this.backoff = new Backoff(POLL_INTERVAL, node.lease().dividedBy(Sessions.CHECKS_PER_LEASE));
     this.sessions = new Sessions(table, time, node.lease(), node.name(), sessionIds, this::poll);
   }
 
   /**
-   * Starts a session and joins the nodes that use the same tables. If there are any, this node
-   * joins only after it has reached one of them, or their sessions have expired. A node that they
-   * reject therefore never leads a shard.
+   * Starts a session and joins the nodes that use the same tables. If other nodes have already
+   * joined, this node first waits until it has reached one of them, or until their sessions have
+   * expired. A node that the others reject therefore never leads a shard.
    *
-   * @param reachableNodes supplies the cluster addresses of the nodes that respond to this one
+   * @param reachableNodes supplies the cluster addresses of the nodes that respond to this node
    * @param damper decides when shards may move to a node that has joined or returned
    * @return completes when this node has joined; never fails
    */
@@ -235,7 +235,7 @@ public final class LeaseLeadership implements Leadership {
   private void tick() {
     if (!isClosed) {
       time.after(POLL_INTERVAL, this::tick);
-      if (sessions.hasLapsed()) { // other nodes may lead by now, and this one cannot find out
+      if (sessions.hasLapsed()) { // other nodes may have taken over the shards by now
         held.forEach(this::lose);
       }
       if (!isPolling) {
@@ -322,7 +322,7 @@ public final class LeaseLeadership implements Leadership {
     }
     boolean hasJustLost = lost.sum() > 0 && time.nanoTime() - lostAt < HEARTBEAT_DELAY.toNanos();
     if (hasJustLost && !others.isEmpty() && !others.contains(own) && !damper.isSettled()) {
-      return next; // the others would return its shards at once
+      return next; // delay rejoining, or its shards would move back immediately
     }
     for (String session : others) {
       if (isPredecessor(session)) {
@@ -343,7 +343,7 @@ public final class LeaseLeadership implements Leadership {
     return own != null && !own.isEnded() && own.id.equals(session);
   }
 
-  /** Whether an earlier session at this node's address has yet to expire or be removed. */
+  /** Whether the session is a leftover earlier session at this node's address. */
   private boolean isPredecessor(String session) {
     return !isOwn(session) && Sessions.node(session).equals(self);
   }
@@ -373,7 +373,10 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /** Decides once for all shards, so that those that a node is to get move together. */
+  /**
+   * Decides whether to postpone balancing. One decision covers all shards, so that all shards bound
+   * for a node move together.
+   */
   private void updateBalancing() {
     boolean isDue =
         map.leases().stream().anyMatch(lease -> isOwn(lease.session()) && isWantedElsewhere(lease));
@@ -392,9 +395,10 @@ public final class LeaseLeadership implements Leadership {
   }
 
   /**
-   * In a network partition, shards belong on the larger side, where most clients can use them. Of
-   * two equal sides, the one with the lowest address counts as larger. If only a link is cut,
-   * shards belong on the nodes that reach both of its ends.
+   * Updates this node's status according to which nodes it can reach. In a network partition,
+   * shards should move to the larger side, where most clients can use them. If the sides are equal,
+   * the side with the lowest address wins. If only the link between two nodes is cut, shards should
+   * move to the nodes that reach both.
    */
   private void updateStatus() {
     if (status == Status.LEAVING || !joined.isDone()) {
@@ -428,7 +432,10 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /** Whether an unreachable node still serves clients, which cannot use the shards led here. */
+  /**
+   * Whether a node that this node cannot reach still serves clients. Those clients cannot use the
+   * shards that this node leads.
+   */
   private boolean servesOutOfReach(String session) {
     return sessions.isLongPartitionedFrom(session)
         && map.nodes().get(session).compareTo(Status.CUT_OFF) < 0;
@@ -452,7 +459,7 @@ public final class LeaseLeadership implements Leadership {
       if (mustMove) {
         resign(shard, current);
       }
-    } else if (mustMove || status == Status.LEAVING) { // released without having been started
+    } else if (mustMove || status == Status.LEAVING) { // release it without starting the shard
       HeldLease unwanted = new HeldLease(sessions.own(), lease.epoch());
       unwanted.hasResigned = true;
       unwanted.end();
@@ -489,7 +496,10 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /** Stops a shard. The next proposal after that releases its lease, even if the target is gone. */
+  /**
+   * Stops a shard. Once it has stopped, the next proposal releases its lease, even if the
+   * transfer's target has left.
+   */
   private void resign(int shard, HeldLease lease) {
     lease.hasResigned = true;
     stopping.add(shard);
@@ -510,7 +520,7 @@ public final class LeaseLeadership implements Leadership {
     private final CompletableFuture<Done> moved = new CompletableFuture<>();
     private volatile boolean hasEnded;
     private boolean hasResigned;
-    private String target; // the session that it is transferred to; null if any will do
+    private String target; // the session to transfer the shard to; null if any will do
 
     HeldLease(Sessions.Session session, long epoch) {
       this.session = session;

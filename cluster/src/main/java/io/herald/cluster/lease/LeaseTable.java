@@ -49,6 +49,6 @@ public interface LeaseTable {
   /** Stores the first shard map, unless there already is one. */
   CompletionStage<Done> create(ShardMap first);
 
-  /** Stores a shard map if the stored one has the preceding version; returns whether it had. */
+  /** Stores a shard map if the stored map has the preceding version. Returns whether it did so. */
   CompletionStage<Boolean> replace(ShardMap next);
 }

@@ -15,7 +15,7 @@ public final class LeaseThread implements LeaseTime, AutoCloseable {
       new ScheduledThreadPoolExecutor(
           1,
           new DaemonThread("herald-leases"),
-          new ThreadPoolExecutor.DiscardPolicy()); // after the node has stopped
+          new ThreadPoolExecutor.DiscardPolicy()); // drops tasks after shutdown
 
   @Override
   public long nanoTime() {
@@ -38,7 +38,7 @@ public final class LeaseThread implements LeaseTime, AutoCloseable {
     thread.execute(() -> run(task));
   }
 
-  /** Logs a failure, which the executor would discard. */
+  /** Runs a task and logs any exception, which the executor would otherwise swallow. */
   private static void run(Runnable task) {
     try {
       task.run();

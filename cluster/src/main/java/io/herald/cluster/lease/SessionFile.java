@@ -90,7 +90,10 @@ public final class SessionFile {
                         : table.end(former.get(), renewals.getAsLong()));
   }
 
-  /** Fails if the file system has no file IDs, because a copy could not be detected. */
+  /**
+   * The file's ID and the machine's boot ID. Fails if the file system has no file IDs, because a
+   * copy could not be detected.
+   */
   private String identity() throws IOException {
     Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     if (key == null) {

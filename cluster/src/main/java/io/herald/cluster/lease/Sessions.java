@@ -33,7 +33,10 @@ final class Sessions {
   private static final int RENEWALS_PER_LEASE = 4;
   static final int CHECKS_PER_LEASE = 8;
 
-  /** Never matches, so that a request to end a session only confirms that it has ended. */
+  /**
+   * A renewal count that no session has. Ending a session with this count changes nothing, and only
+   * checks whether the session has already ended.
+   */
   private static final long NO_RENEWALS = -1;
 
   private final LeaseTable table;
@@ -44,7 +47,7 @@ final class Sessions {
   private final Runnable changed;
   private final Map<String, Watch> watches = new HashMap<>();
   private final Set<String> ended = new HashSet<>();
-  private final Set<String> ending = new HashSet<>(); // with a request in flight
+  private final Set<String> ending = new HashSet<>(); // sessions with an end request in flight
   private final LongAdder failedRenewals = new LongAdder();
 
   private volatile Session own; // null until the first session has started
@@ -107,7 +110,7 @@ final class Sessions {
     return renewalsWhileUnreachable(id) >= RENEWALS_PER_LEASE;
   }
 
-  /** Whether the partition has lasted long enough for the other node to notice and report it. */
+  /** Whether the network partition has lasted long enough for the other node to report it too. */
   boolean isLongPartitionedFrom(String id) {
     return renewalsWhileUnreachable(id) >= RENEWALS_PER_LEASE * 3 / 2;
   }
@@ -117,7 +120,7 @@ final class Sessions {
     return watch == null ? 0 : watch.renewalsWhileUnreachable;
   }
 
-  /** Whether this node's session has expired because renewals fail, and not just arrive late. */
+  /** Whether this node's session has expired because renewals are failing, not merely slow. */
   boolean hasLapsed() {
     return isFailing && !isValid();
   }
@@ -153,7 +156,7 @@ final class Sessions {
     own.isEnded = true;
     CompletableFuture<Done> closed = new CompletableFuture<>();
     time.send(
-        () -> // a renewal may be in flight
+        () -> // try both counts, because a renewal may be in flight
         table
                 .end(own.id, own.renewals)
                 .thenCompose(
@@ -229,9 +232,9 @@ final class Sessions {
   }
 
   /**
-   * Reads the other sessions if that is due, and revokes those that have expired.
+   * Reads the other nodes' sessions if a check is due, and revokes those that have expired.
    *
-   * @param listed the sessions for which {@link #hasEnded} is needed
+   * @param listed the sessions in the shard map, for which {@link #hasEnded} is tracked
    */
   void check(Set<String> listed, Predicate<String> isReachable) {
     ended.retainAll(listed);
@@ -332,7 +335,9 @@ final class Sessions {
       this.timeoutNanos = period.toNanos() + period.toNanos() / 10;
     }
 
-    /** Records the renewal count that was just read. */
+    /**
+     * Records the renewal count that was just read, and returns whether the session has expired.
+     */
     boolean isExpired(long count, boolean isReachable) {
       long now = time.nanoTime();
       if (isReachable) {

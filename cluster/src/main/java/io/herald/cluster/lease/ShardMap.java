@@ -21,7 +21,9 @@ import java.util.function.UnaryOperator;
  * @param leases indexed by shard
  */
 public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease> leases) {
-  /** Must never change. It is divisible by the usual cluster sizes, up to six nodes. */
+  /**
+   * The number of shards, which must never change. It is divisible by all cluster sizes up to 6.
+   */
   public static final int SHARDS = 60;
 
   private static final String NONE = "";
@@ -29,9 +31,9 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
   /** Whether a node accepts shards, from most to least willing. */
   enum Status {
     ACTIVE,
-    /** It cannot reach some node that serves clients, and leads only if no node reaches all. */
+    /** The node cannot reach another serving node. It leads only if no node is fully connected. */
     PARTLY_CONNECTED,
-    /** It is on the smaller side of a network partition, and leads only if no other node can. */
+    /** The node is on the smaller side of a network partition. It leads only if no other can. */
     CUT_OFF,
     LEAVING
   }
@@ -68,7 +70,7 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
         .notPreferring(session);
   }
 
-  /** Adds a session or changes its status. A node that becomes active asks for its share. */
+  /** Adds a session or changes its status. When a node becomes active, shards are rebalanced. */
   ShardMap with(String session, Status status) {
     if (nodes.get(session) == status) {
       return this;
@@ -80,8 +82,8 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
   }
 
   /**
-   * Prefers the active nodes in turn. This puts the partitions of a topic on different nodes, and
-   * gives a restarted node the shards that it had before.
+   * Assigns the preferred holders round-robin among the active nodes. This puts the partitions of a
+   * topic on different nodes, and gives a restarted node the shards that it had before.
    */
   private ShardMap roundRobin() {
     List<String> active = having(Status.ACTIVE);
@@ -130,7 +132,10 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
     return next;
   }
 
-  /** In a tie, avoids the nodes of the adjacent shards, which have the same topics. */
+  /**
+   * The candidate with the fewest shards. A tie is broken by avoiding the nodes of adjacent shards,
+   * which contain partitions of the same topics.
+   */
   private String leastUsed(List<String> candidates, int shard) {
     List<Lease> adjacent =
         List.of(leases.get((shard + 1) % SHARDS), leases.get(Math.floorMod(shard - 1, SHARDS)));

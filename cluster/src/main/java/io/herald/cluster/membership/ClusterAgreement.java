@@ -22,7 +22,10 @@ public final class ClusterAgreement {
   private static final String WITHOUT = "without";
   private static final String VERSION = "version";
 
-  /** The oldest data format that a node reads. A replica must not copy data in an older one. */
+  /**
+   * The key of the oldest data format that a node can read. A replica must not copy data in an
+   * older format.
+   */
   private static final String FORMAT = "oldest-data-format";
 
   private static final List<String> POINTS =
@@ -80,8 +83,8 @@ public final class ClusterAgreement {
   }
 
   /**
-   * Nodes also compare the schema ID, which is generated randomly when the Cassandra tables are
-   * created.
+   * The configuration that adds the schema ID to the compared values. The ID is generated randomly
+   * when the Cassandra tables are created.
    */
   public static Config ofCassandra(String schemaId) {
     return ConfigFactory.parseMap(Map.of(PATH + SCHEMA_ID, schemaId), "cluster agreement");
@@ -107,12 +110,12 @@ public final class ClusterAgreement {
     return all;
   }
 
-  /** Whether a node is known to have a cluster, or its store has no cluster IDs. */
+  /** False only if the node's store uses cluster IDs and the node has not learned its ID yet. */
   static boolean hasCluster(Map<String, String> values) {
     return !"".equals(values.get(CLUSTER_ID));
   }
 
-  /** Describes two nodes that belong to different clusters; empty otherwise. */
+  /** Describes the mismatch if the two nodes have different cluster IDs; empty otherwise. */
   static Optional<String> otherCluster(Map<String, String> theirs, Map<String, String> own) {
     String there = theirs.getOrDefault(CLUSTER_ID, "");
     String here = own.getOrDefault(CLUSTER_ID, "");
@@ -139,7 +142,10 @@ public final class ClusterAgreement {
             && Math.abs(Integer.parseInt(one[1]) - Integer.parseInt(two[1])) <= 1);
   }
 
-  /** Leaves out values that only one side has, because the difference in store explains them. */
+  /**
+   * Describes the settings that differ. Omits those that apply to only one node's store, because
+   * the difference in store is already reported.
+   */
   private static String differences(
       List<String> points, Map<String, String> theirs, Map<String, String> own) {
     return points.stream()
@@ -155,7 +161,10 @@ public final class ClusterAgreement {
         .collect(Collectors.joining(", "));
   }
 
-  /** A value that only one side has was added in a newer version. */
+  /**
+   * Whether two nodes agree on a setting. Between adjacent versions, a setting that only one node
+   * reports is accepted, because the newer version has added it.
+   */
   private static boolean agree(String point, Map<String, String> theirs, Map<String, String> own) {
     String there = theirs.getOrDefault(VERSION, "");
     String here = own.getOrDefault(VERSION, "");

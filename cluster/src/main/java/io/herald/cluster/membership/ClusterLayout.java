@@ -14,7 +14,7 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
   /** The layout of a store without replicas. */
   public static final ClusterLayout NONE = new ClusterLayout(List.of(), List.of(), List.of());
 
-  /** Whether a node should hold replicas. */
+  /** Whether a node should store replicas. */
   public enum NodeState {
     ACTIVE,
     /** Silent for longer than {@code --replace-after}. It becomes active again if it returns. */
@@ -26,9 +26,9 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
   /**
    * A registered node.
    *
-   * @param zone empty if it has none
-   * @param silentSeconds for how long it has not responded; 0 if it is responsive
-   * @param freeBytes on its disk; 0 if unknown, like {@code totalBytes}
+   * @param zone empty if the node has no zone
+   * @param silentSeconds how long the node has not responded; 0 if it is responsive
+   * @param freeBytes the free space on its disk; this and {@code totalBytes} are 0 if unknown
    */
   public record Node(
       String address,
@@ -39,9 +39,9 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
       long freeBytes,
       long totalBytes) {}
 
-  /** A replica's part in a move. */
+  /** A replica's role while its group moves between nodes. */
   public enum ReplicaState {
-    /** A voter that stays. */
+    /** A voter that stays in the group. */
     MEMBER,
     /** Being built, and not a voter yet. */
     ADDING,
@@ -63,8 +63,8 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
    *
    * @param holdsMessages false for the metadata group
    * @param bytes the approximate size of one replica
-   * @param problem why the group is unavailable for longer than an election, with its surviving
-   *     replicas and what helps
+   * @param problem why the group is unavailable for longer than an election takes, which replicas
+   *     survive, and how to fix it
    */
   public record Group(
       int number,
@@ -77,10 +77,11 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
   /**
    * The progress of a node's removal.
    *
-   * @param disk identifies the node's data directory, and so the removal
-   * @param remainingReplicas the groups that have not confirmed that they no longer need the node
-   * @param running whether the node responds with that disk
-   * @param obstacles why those groups are not moving; empty if they are
+   * @param disk the ID of the node's data directory, which also identifies this removal
+   * @param remainingReplicas the number of groups that have not yet confirmed that they no longer
+   *     need the node
+   * @param running whether the node is responding and still uses that data directory
+   * @param obstacles why the remaining replicas cannot be moved; empty if they are moving
    */
   public record Removal(
       String disk, int remainingReplicas, boolean running, List<String> obstacles) {}

@@ -37,8 +37,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The other nodes as this one sees them, with any store. {@link Peers} maintains the view, and
- * reading it sends no messages. It has no say in who leads a shard. Thread-safe.
+ * This node's view of the other nodes, with any store. {@link Peers} maintains the view, and
+ * reading it sends no messages. It never determines who leads a shard. Thread-safe.
  */
 public final class ClusterView {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
@@ -162,16 +162,16 @@ public final class ClusterView {
   }
 
   /**
-   * Like {@link #checkSettings}, but also waits for the registry of the nodes that respond, for 30
-   * seconds in total.
+   * Like {@link #checkSettings}, but also waits until this node has received the lookup registry
+   * from the nodes that respond. Waits for at most 30 seconds in total.
    */
   public CompletionStage<Done> syncRegistry() {
     return agreed.thenCompose(done -> synced);
   }
 
   /**
-   * The message for a node that reaches none of its seeds and previously known nodes, with possible
-   * reasons; empty if it has none.
+   * The error message, with possible causes, for a node that reaches none of its seeds or
+   * previously known nodes. Empty if there are no such nodes to contact.
    */
   public static Optional<String> noResponseFromSeeds(Settings settings) {
     Endpoint own = settings.cluster().advertisedAddress();
@@ -182,10 +182,10 @@ public final class ClusterView {
   }
 
   /**
-   * Limits lookups to the nodes that a replicated store has registered. Those are also contacted if
-   * no seed knows them.
+   * Limits lookups to the nodes that a replicated store has registered. This node also contacts
+   * those nodes, even if no seed knows them.
    *
-   * @param nodes empty while they are unknown; must not block
+   * @param nodes supplies the registered nodes, or an empty set while unknown; must not block
    */
   public void follow(Supplier<Set<Endpoint>> nodes) {
     registered = nodes;
@@ -234,7 +234,7 @@ public final class ClusterView {
     return isStoreShared && !reachable.isEmpty();
   }
 
-  /** A sentence for the operator about each node of another cluster that contacts this one. */
+  /** One warning for the operator about each node of another cluster that contacts this node. */
   public List<String> warnings() {
     return warnings;
   }
@@ -244,7 +244,6 @@ public final class ClusterView {
     return settings.cluster().clusterName();
   }
 
-  /** Whether the nodes share one store. */
   public boolean isStoreShared() {
     return isStoreShared;
   }

@@ -6,9 +6,9 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValueFactory;
 
 /**
- * The failure detector of the gossip system, which {@link LookupGossip} feeds with the node's
- * heartbeats. Its deadline does not grow with the interval of the Akka heartbeats, so those can be
- * rare. Akka loads it by name.
+ * The failure detector of the gossip actor system. {@link LookupGossip} feeds it with Herald's own
+ * heartbeats. Its deadline is independent of the Akka heartbeat interval, so that interval can be
+ * long. Akka loads this class by name.
  */
 public final class GossipFailureDetector extends DeadlineFailureDetector {
   /** Creates a detector whose deadline is {@code acceptable-heartbeat-pause}. */

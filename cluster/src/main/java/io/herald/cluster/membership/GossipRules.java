@@ -14,26 +14,31 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Decides which Akka cluster a gossip system joins, which members it downs, and when it restarts,
- * so that connected nodes end up in one cluster. An instance lasts as long as its gossip system.
- * Reads no clock: callers pass monotonic nanoseconds. Not thread-safe.
+ * Decides which Akka cluster a gossip system (the actor system that gossips the lookup registry)
+ * joins, which members it downs, and when it restarts, so that connected nodes end up in one
+ * cluster. An instance lasts as long as its gossip system. Reads no clock: callers pass monotonic
+ * nanoseconds. Not thread-safe.
  *
  * <ul>
- *   <li><b>Joining.</b> A new system joins the lowest cluster among its contacts. Clusters are
- *       ordered by their lowest address. If there is none, the lowest node bootstraps one.
- *   <li><b>Downing.</b> A member is downed once no other member hears it. Members relay each
- *       other's heartbeat counters, so a cut link downs neither end.
+ *   <li><b>Joining.</b> Clusters are ordered by their lowest member address. A new system joins the
+ *       lowest cluster among the reachable nodes. If there is none, the node with the lowest
+ *       address bootstraps one.
+ *   <li><b>Downing.</b> A member is downed once no other member receives its heartbeats. Members
+ *       relay each other's heartbeat counters, so a single cut link downs neither end.
  *   <li><b>Merging.</b> A system can join only once, so it restarts when it has steady contact with
- *       a lower cluster. The lowest cluster stays, and merging therefore ends.
+ *       a lower cluster. The lowest cluster never restarts for this reason, so merging terminates.
  * </ul>
  */
 final class GossipRules {
-  /** The time from a member's last sign of life to its downing, beyond the heartbeat timeout. */
+  /** How long after its heartbeat timeout has expired a silent member is downed. */
   static final Duration DOWN_MARGIN = Duration.ofSeconds(2);
 
   private static final Duration STEADY_CONTACT = Duration.ofSeconds(1);
 
-  /** A system that was removed before it learned of its admission would try to join forever. */
+  /**
+   * How long a system tries to join before it restarts. Without this limit, a system that was
+   * removed before it learned that it had been admitted would try forever.
+   */
   private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
 
   /**
@@ -41,7 +46,8 @@ final class GossipRules {
    *
    * @param uid the system's incarnation; 0 if none is running
    * @param lowest the lowest address in its cluster; empty if it has not joined one
-   * @param counters the highest known heartbeat counter of itself and each member, by UID
+   * @param counters the highest heartbeat counter that the node knows for itself and for each other
+   *     member, by UID
    */
   record Status(long uid, String lowest, Map<Long, Long> counters) {
     static final Status STOPPED = new Status(0, "", Map.of());
@@ -58,12 +64,12 @@ final class GossipRules {
       return counters.containsKey(member);
     }
 
-    /** The counters in the order of their UIDs. Only they change with every heartbeat. */
+    /** The counters, ordered by UID. They are the only part that changes with every heartbeat. */
     List<Long> counterValues() {
       return List.copyOf(new TreeMap<>(counters).values());
     }
 
-    /** This status with other {@link #counterValues}; missing ones are 0. */
+    /** A copy with the given {@link #counterValues}; missing values become 0. */
     Status withCounters(List<Long> values) {
       Map<Long, Long> replaced = new TreeMap<>(counters);
       Iterator<Long> next = values.iterator();
@@ -75,7 +81,7 @@ final class GossipRules {
   /** What the gossip system does next. */
   sealed interface Plan {}
 
-  /** Joins through the node at this address, or bootstraps a cluster if it is this node's. */
+  /** Joins through the node at this address. This node's own address bootstraps a new cluster. */
   record Join(String address) implements Plan {}
 
   /** Keeps running, counts the {@code alive} members as reachable, and downs the {@code lost}. */
@@ -106,7 +112,8 @@ final class GossipRules {
   /**
    * Creates the rules for a system that has just started.
    *
-   * @param self the node's address and the gossip system's UID, as for all members here
+   * @param self this node's address and its gossip system's UID; this class identifies all members
+   *     that way
    * @param timeout {@code --cluster-failure-after}
    */
   GossipRules(NodeId self, Duration timeout, long now) {
@@ -176,7 +183,7 @@ final class GossipRules {
 
   private void heard(Liveness sender, Status status, long now) {
     sender.hasListedSelf |= status.hasJoined();
-    sender.aliveUntil = Math.max(sender.aliveUntil, now); // a slow peer gets more than the timeout
+    sender.aliveUntil = Math.max(sender.aliveUntil, now); // a slow peer is still alive
     others.forEach(
         (member, known) -> {
           long reported = status.counters().getOrDefault(member.incarnation(), 0L);
@@ -187,7 +194,10 @@ final class GossipRules {
         });
   }
 
-  /** Views that share a member belong to one cluster, even if news has not reached both yet. */
+  /**
+   * Whether another node is in a separate cluster with a lower address. Views that share a member
+   * count as the same cluster, even if they have not converged yet.
+   */
   private boolean isLowerCluster(Status other) {
     return other.hasJoined()
         && other.lowest().compareTo(lowest) < 0

@@ -11,19 +11,23 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 
 /**
- * The heartbeats between this node and one peer, and the versions of their greetings. Any heartbeat
- * may be lost. Reads no clock: callers pass monotonic nanoseconds. Not thread-safe.
+ * Tracks the heartbeats between this node and one peer, and which version of the other's greeting
+ * (its announced state) each side has. Any heartbeat may be lost. Reads no clock: callers pass
+ * monotonic nanoseconds. Not thread-safe.
  */
 final class Heartbeats {
   private static final Duration INTERVAL_MAX = Duration.ofSeconds(1);
 
-  /** The number of missed heartbeats after which a node is considered unreachable, at least. */
+  /** The minimum number of heartbeats that a node must miss to be considered unreachable. */
   private static final int HEARTBEATS_PER_FAILURE = 3;
 
-  /** If a link loses large packets, TCP holds back all heartbeats after a padded one. */
+  /**
+   * How often a heartbeat is padded to detect a link that drops large packets. On such a link, TCP
+   * blocks all later heartbeats behind the padded one.
+   */
   private static final Duration PADDING_INTERVAL = Duration.ofSeconds(10);
 
-  /** As long as an Ethernet packet. Random letters, because large messages are compressed. */
+  /** Fills an Ethernet packet. The letters are random so that compression cannot remove them. */
   private static final String PADDING =
       new Random(0)
           .ints(1500, 'a', 'z')
@@ -34,7 +38,10 @@ final class Heartbeats {
 
   private Greeting own; // null until the first heartbeat
 
-  /** Starts at random, so that a confirmation for an earlier instance does not match. */
+  /**
+   * The version of this node's greeting. It starts at a random value, so that a confirmation meant
+   * for an earlier instance does not match.
+   */
   private long version = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
   private long confirmed;
@@ -60,7 +67,8 @@ final class Heartbeats {
   /**
    * The heartbeat to send now, if any.
    *
-   * @param isReachable if not, the heartbeat is padded, so that small ones cannot restore contact
+   * @param isReachable whether the peer is reachable. If not, every heartbeat is padded, so that a
+   *     link that carries only small packets does not appear to have recovered.
    */
   Optional<Heartbeat> next(
       Greeting current, List<Long> ownCounters, boolean isReachable, long now) {
@@ -87,7 +95,10 @@ final class Heartbeats {
             isPadded ? Optional.of(PADDING) : Optional.empty()));
   }
 
-  /** Returns the greeting that a heartbeat stands for; empty if this node lacks that version. */
+  /**
+   * Records a heartbeat, and returns the sender's current greeting; empty if this node has not
+   * received that version.
+   */
   Optional<Greeting> receive(Heartbeat heartbeat) {
     confirmed = heartbeat.seen();
     if (heartbeat.greeting().isPresent()) {
@@ -101,7 +112,7 @@ final class Heartbeats {
     return received;
   }
 
-  /** The gossip counters of the last heartbeat that counted. */
+  /** The gossip counters from the last heartbeat whose greeting version was known. */
   List<Long> counters() {
     return counters;
   }

@@ -37,7 +37,8 @@ final class KnownMembers {
   /**
    * The other members when this node last ran; empty if the file is missing or malformed.
    *
-   * @throws UncheckedIOException if it cannot be read, because the node would forget its cluster
+   * @throws UncheckedIOException if the file cannot be read. Ignoring the error would make the node
+   *     forget its cluster.
    */
   static Map<Endpoint, NodeProfile> read(Path directory) {
     try {
@@ -63,8 +64,8 @@ final class KnownMembers {
   }
 
   /**
-   * Records this incarnation and returns the previous address if it was different. A node is
-   * identified by its data directory.
+   * Records this node's address and incarnation in its data directory. Returns the address recorded
+   * there before if it differs, which means that the node has moved.
    */
   static Optional<String> moved(Path directory, NodeId self) {
     Path file = directory.resolve(NodeSettings.ADDRESS_FILE);

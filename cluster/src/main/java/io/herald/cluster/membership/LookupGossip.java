@@ -47,7 +47,7 @@ final class LookupGossip {
   private final Function<Config, ActorSystem> systems;
   private final Executor blocking;
 
-  // Guarded by this.
+  // The following fields are guarded by this object's lock.
   private CompletableFuture<Cluster> started; // null until the first step
   private GossipRules rules; // null while no system is running
   private GossipRules.Plan previous;
@@ -74,8 +74,8 @@ final class LookupGossip {
   /**
    * Applies the rules, without blocking.
    *
-   * @param contacts the nodes with which this one has two-way contact, by {@code host:port}
-   * @param isInSync whether all of them have this node's registry and members
+   * @param contacts the nodes with which this node has two-way contact, by {@code host:port}
+   * @param isInSync whether all contacts have the same registry and members as this node
    * @param now monotonic nanoseconds
    */
   synchronized void step(Map<String, GossipRules.Status> contacts, boolean isInSync, long now) {
@@ -104,7 +104,8 @@ final class LookupGossip {
         cluster.join(address(cluster, join.address()));
       }
     } else if (plan instanceof GossipRules.Stay stay) {
-      // While Akka considers one member unreachable, it readmits no restarted node.
+      // Report live members to Akka's failure detector. While it considers any member
+      // unreachable, Akka does not readmit restarted nodes.
       stay.alive()
           .forEach(it -> cluster.failureDetector().heartbeat(address(cluster, it.address())));
       stay.lost().forEach(it -> cluster.down(address(cluster, it.address())));

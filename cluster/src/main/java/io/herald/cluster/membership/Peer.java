@@ -23,7 +23,8 @@ final class Peer {
   private static final Duration PROBE_INTERVAL = Duration.ofSeconds(5);
 
   /**
-   * After an outage, each greeting triggers a probe for this long, because the first may be lost.
+   * For this long after an outage, every greeting triggers a data probe, because the first probe
+   * may be lost.
    */
   private static final Duration RECONNECTING = Duration.ofSeconds(3);
 
@@ -45,12 +46,12 @@ final class Peer {
   private long heardAt;
   private long gapNanos;
   private long gapAt;
-  private boolean isStarting; // either node, at the last greeting
+  private boolean isStarting; // whether either node was starting at the last greeting
   private long connectedAt;
   private long probeSentAt;
   private long probedAt;
 
-  /** The ranges of the registry that have been equal on both nodes at some time. */
+  /** The registry ranges whose checksums have matched on both nodes at least once. */
   private final BitSet converged = new BitSet();
 
   /**
@@ -92,7 +93,7 @@ final class Peer {
     return greeting != null;
   }
 
-  /** Whether the peer was admitted. */
+  /** Whether this node has ever accepted the peer as a cluster member. */
   boolean isMember() {
     return profile != null;
   }
@@ -110,14 +111,15 @@ final class Peer {
     return now - heardAt > duration.toNanos();
   }
 
-  /** Whether the peer's greetings arrive, and its connection for data is not stuck. */
+  /** Whether the peer's greetings are arriving, and its data connection is not stuck. */
   boolean isHeard(long now) {
     return isGreeting(now) && now - probedAt <= PROBE_TIMEOUT.toNanos() + timeoutNanos;
   }
 
   /**
-   * A peer gets up to four times the timeout during a startup, and if it has recently been slow, so
-   * that an overloaded machine does not flap.
+   * Whether the peer's last greeting arrived within the timeout. The timeout is up to four times as
+   * long during startup, or if the peer has recently been slow, so that an overloaded machine does
+   * not flap.
    */
   private boolean isGreeting(long now) {
     long gap = isStarting ? TIMEOUTS_PER_OUTAGE * timeoutNanos : gapNanos;
@@ -144,7 +146,7 @@ final class Peer {
     probedAt = now;
   }
 
-  /** Whether the peer, as of its last greeting, receives those of this incarnation. */
+  /** Whether the peer's last greeting confirms that it hears this incarnation of this node. */
   boolean hears(NodeId self) {
     return isKnown()
         && greeting.seenRun() == self.incarnation()
@@ -230,9 +232,9 @@ final class Peer {
   }
 
   /**
-   * Compares this node's registry with the peer's last checksums, and returns whether the nodes
-   * gossip with each other and each range has matched once. A busy registry never matches as a
-   * whole.
+   * Compares this node's registry with the peer's last checksums. Returns true once each range has
+   * matched at least once while both nodes were in the same gossip cluster. Ranges are compared
+   * separately, because a busy registry never matches as a whole.
    */
   boolean compareRegistry(long gossipUid, List<Long> checksums) {
     if (greeting.gossip().lists(gossipUid)) {

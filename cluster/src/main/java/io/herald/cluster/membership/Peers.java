@@ -41,11 +41,11 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Maintains the list of nodes. The list decides nothing, so it needs no consensus, and no node ever
- * stops because of another. Each node sends a {@link Heartbeat} to all known nodes once a second,
- * lists those whose heartbeats arrive, and keeps retrying those that do not respond. A heartbeat
- * carries the sender's state, a {@link Greeting}, only until the receiver has confirmed its
- * version.
+ * Maintains the list of nodes. The list never decides who may write, so it needs no consensus, and
+ * no node ever stops because of another. Each node sends a {@link Heartbeat} to all known nodes
+ * once a second, lists those whose heartbeats arrive, and keeps retrying those that do not respond.
+ * A heartbeat carries the sender's state, a {@link Greeting}, only until the receiver has confirmed
+ * its version.
  *
  * <p>Addresses come from {@code --cluster-seed}, from other nodes' greetings, from a replicated
  * store, and from the previous run ({@link KnownMembers}). The heartbeats also drive {@link
@@ -61,10 +61,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final String REFUSED =
       "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
 
-  /** How long after a change the gossip rules are applied more often than nodes are greeted. */
+  /** For this long after a membership change, the gossip rules run at the faster tick rate. */
   private static final Duration CHANGING = Duration.ofSeconds(10);
 
-  /** How often the gossip rules are applied during that time. */
+  /** How often the gossip rules run shortly after a membership change. */
   private static final Duration TICK = Duration.ofMillis(100);
 
   /** How often this node looks for changes of its state, and for silent nodes. */
@@ -82,21 +82,21 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How long a node that has moved announces that it left its former address. */
   private static final Duration MOVING = Duration.ofMinutes(1);
 
-  /** A longer gap between two messages means that this node itself was paused or starved. */
+  /** A longer gap between two messages to this actor means that this node was paused or starved. */
   private static final Duration STEP_MAX = Duration.ofMillis(600);
 
   /** Messages from other nodes, and local commands. */
   sealed interface Command {}
 
   /**
-   * A sign of life. It counts only if the receiver has this version of the sender's greeting.
+   * A heartbeat. The receiver accepts it only if it has this version of the sender's greeting.
    *
-   * @param address the sender's
-   * @param version that of the sender's latest greeting for this receiver
-   * @param seen that of the receiver's greeting that the sender has; 0 if it has none
+   * @param address the sender's address
+   * @param version the version of the sender's latest greeting for this receiver
+   * @param seen the version of the receiver's greeting that the sender has; 0 if it has none
    * @param counters see {@link GossipRules.Status#counterValues}
    * @param greeting empty once the receiver has confirmed the version
-   * @param padding fills a packet, to reveal a link that loses only large ones
+   * @param padding fills a packet, to detect a link that drops only large packets
    */
   record Heartbeat(
       String address,
@@ -108,7 +108,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       implements Command, NodeMessage {}
 
   /**
-   * The state of a node, which does not change while the cluster is idle.
+   * The state that a node announces to a peer. It does not change while the cluster is idle.
    *
    * @param version the Herald version
    * @param agreement the settings that must be the same on all nodes
@@ -117,8 +117,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param gossip the state of the sender's gossip system, whose counters are in the heartbeat
    * @param registry a checksum of the sender's registry
    * @param isSyncing whether the sender's startup is waiting for the registry
-   * @param checksums those of the sender's registry; empty unless the receiver is syncing
-   * @param usage what the sender uses of publish limits; empty unless the store is shared
+   * @param checksums one per range of the sender's registry; empty unless the receiver is syncing
+   * @param usage the sender's usage of publish limits; empty unless the store is shared
    * @param isUnsettled whether the sender asks all nodes to postpone balancing
    * @param settings empty unless the store is shared
    */
@@ -137,7 +137,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       boolean isUnsettled,
       Optional<DataSettings> settings) {}
 
-  /** Travels with the data, to open that connection early and to reveal if it alone is stuck. */
+  /**
+   * A probe on the data connection, which heartbeats do not use. It opens that connection early,
+   * and reveals if it is stuck while heartbeats still arrive.
+   */
   record DataProbe(String address) implements Command, NodeMessage {}
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
@@ -170,9 +173,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param synced completes when this node has the registry of the reachable nodes
    * @param publish receives the listed nodes whenever they change, and periodically
    * @param isSettled whether this node allows balancing
-   * @param areOthersSettled set to whether all nodes that this one hears allow it
+   * @param areOthersSettled set to whether all nodes whose heartbeats arrive allow balancing
    * @param registered see {@link ClusterView#follow}
-   * @param warnings receives those of {@link ClusterView#warnings}, periodically
+   * @param warnings periodically receives the value for {@link ClusterView#warnings}
    */
   record Setup(
       NodeId self,
@@ -199,7 +202,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private final Path directory;
   private final Map<String, Peer> peers = new TreeMap<>();
   private final Set<String> awaited = new HashSet<>();
-  private final Set<String> unreachable = new HashSet<>(); // as logged
+  private final Set<String> unreachable = new HashSet<>(); // nodes already logged as unreachable
   private final Optional<String> former;
   private Set<NodeId> serving = Set.of();
   private Set<String> registered = Set.of();
@@ -210,7 +213,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private long greetedAt;
   private long steppedAt = System.nanoTime();
 
-  /** Nanoseconds since startup, without this node's own pauses, which are no fault of a peer. */
+  /** Nanoseconds since startup, excluding this node's own pauses so that they time out no peer. */
   private long now;
 
   private Peers(ActorContext<Command> context, TimerScheduler<Command> timers, Setup setup) {
@@ -305,14 +308,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Peer peer = add(heartbeat.address(), false, null);
     Optional<Greeting> known = peer.heartbeats().receive(heartbeat);
     if (known.isEmpty()) {
-      return; // this node's next heartbeat reveals the missing version
+      return; // the peer resends its greeting when it sees this node's next heartbeat
     }
     Greeting greeting = known.get();
     boolean wasHeard = isHeard(peer);
     String differences = ClusterAgreement.differences(greeting.agreement(), configured);
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
-    } else if (otherCluster(greeting).isPresent()) { // neither cluster is the wrong one
+    } else if (otherCluster(greeting).isPresent()) { // unlike a settings mismatch, not fatal
       awaited.remove(greeting.from().address());
       if (peer.refused(greeting, now)) {
         LOG.error("{}", otherCluster(greeting).orElseThrow());
@@ -371,7 +374,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                     .formatted(describe(greeting), fact));
   }
 
-  /** A node that has no cluster yet would carry one cluster's registry into another. */
+  /**
+   * Whether the peer is reachable and known to be in this node's cluster. A node without a cluster
+   * ID is excluded, because it could gossip one cluster's registry into another.
+   */
   private boolean isInSameCluster(Peer peer) {
     return isReachable(peer)
         && ClusterAgreement.hasCluster(agreement())
@@ -379,7 +385,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         && otherCluster(peer.greeting()).isEmpty();
   }
 
-  /** A selection is addressed to the node's root actor, so it takes the connection for data. */
+  /**
+   * Sends a probe over the data connection. It uses an actor selection, which is addressed to the
+   * node's root actor and therefore bypasses the heartbeat connection.
+   */
   private void probe(String address) {
     getContext()
         .getSystem()
@@ -416,7 +425,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     List<Long> checksums = setup.lookup().checksums();
     List<String> behind = new ArrayList<>();
     for (Peer peer : peers.values()) {
-      // Contact is often interrupted while the machine is busy with the startup.
+      // At first, also wait for peers that are briefly unreachable, as is common during startup.
       boolean isAwaited =
           now < START_TIMEOUT.toNanos()
               ? peer.isListed() && ClusterAgreement.hasCluster(peer.greeting().agreement())
@@ -502,7 +511,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Peer removed = peers.remove(address);
     unreachable.remove(address);
     if (removed.isSeed()) {
-      add(address, true, null); // a new node may start there
+      add(address, true, null); // a new node may start at the seed's address
     }
     publish();
   }
@@ -528,7 +537,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  /** Returns whether the gossip has joined or changed its members, which others may wait for. */
+  /**
+   * Runs the gossip rules. Returns whether this node has joined the gossip or its members have
+   * changed, because other nodes may be waiting for that news.
+   */
   private boolean stepGossip() {
     GossipRules.Status before = setup.gossip().status();
     if (peers.isEmpty() && before.equals(GossipRules.Status.STOPPED)) {
@@ -657,8 +669,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * Whether lookup lists a node's producers. An independent node has messages that no other node
-   * can deliver. With a shared store, a node is omitted as soon as no node hears it.
+   * Whether lookups list a node's producers. An independent node stays listed while it is briefly
+   * silent, because no other node can deliver its messages. With a shared store, a node is omitted
+   * as soon as no node receives its heartbeats.
    */
   private boolean isPresent(String address, Peer peer) {
     return peer.isListed()
@@ -734,7 +747,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     setup.publish().accept(nodes);
     if (!toRemember.equals(remembered)) {
       remembered = toRemember;
-      written = // a stalled disk must not stop the greetings
+      written = // asynchronous, so that a stalled disk cannot stop heartbeats
           written.thenRunAsync(
               () -> KnownMembers.write(directory, toRemember),
               getContext().getSystem().dispatchers().lookup(DispatcherSelector.blocking()));

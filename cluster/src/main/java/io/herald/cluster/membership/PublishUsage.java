@@ -3,11 +3,12 @@ package io.herald.cluster.membership;
 import java.util.List;
 
 /**
- * How much of a publish limit one node uses. With a shared store, heartbeats carry this, so that
- * the limit holds for the whole cluster. It is a rate, so a heartbeat may be lost or repeated.
+ * How much of a publish limit one node uses. With a shared store, heartbeats carry this record, so
+ * that the limit applies to the whole cluster. The values are rates, so a lost or duplicated
+ * heartbeat does no harm.
  *
  * @param group the publisher or header value; empty if the limit is for the whole topic
- * @param isLimited whether the node has received more than it allowed
+ * @param isLimited whether the node has received more publishes than it allowed
  * @param competitors the average number of publishers that competed for the limit; below 1 counts
  *     as 1
  */

@@ -11,11 +11,11 @@ import java.util.function.IntFunction;
  * addresses.
  *
  * @param groups the groups without a quorum; never empty
- * @param remainingNodes the number of nodes that can hold replicas. A recovered group serves
+ * @param remainingNodes the number of nodes that can store replicas. A recovered group serves
  *     requests only once it has a second replica
  */
 public record RecoveryReport(List<Group> groups, int remainingNodes) {
-  /** Adds topics by group number, because a surviving replica may not know all of them. */
+  /** Adds each group's {@code known} topics, because a surviving replica may lack some of them. */
   public RecoveryReport withTopics(IntFunction<List<String>> known) {
     List<Group> merged = new ArrayList<>();
     for (Group group : groups) {
@@ -37,7 +37,7 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
   public enum Source {
     /** Only the newest changes may be missing. */
     COMPLETE,
-    /** It is damaged or was still being copied, so older data may be missing too. */
+    /** The replica is damaged or was still being copied, so older data may be missing too. */
     INCOMPLETE,
     /** No replica has survived, and the group restarts without its topics. */
     NONE
@@ -48,7 +48,7 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
    *
    * @param holdsMessages false for the metadata group
    * @param address the node on which the group restarts
-   * @param topics those of which that node has data in this group, sorted
+   * @param topics the topics that have data in that node's replica, sorted
    * @param replicas the surviving replicas, best first
    */
   public record Group(
@@ -63,8 +63,8 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
    * A surviving replica. All but the best are overwritten.
    *
    * @param bytes the size of its data before compression
-   * @param lastTerm with {@code lastIndex}, its newest Raft log entry; that index is −1 if it has
-   *     none or its log is damaged
+   * @param lastTerm the term of its newest Raft log entry
+   * @param lastIndex the index of that entry; −1 if its log is empty or damaged
    */
   public record Replica(String address, Source source, long bytes, long lastTerm, long lastIndex) {}
 }

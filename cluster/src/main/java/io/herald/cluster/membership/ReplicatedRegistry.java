@@ -5,7 +5,7 @@ import io.herald.cluster.node.NodeId;
 import java.util.List;
 import java.util.Set;
 
-/** This node's copy of the lookup registry, which outlives the systems that gossip it. */
+/** This node's copy of the lookup registry. It survives restarts of the gossip actor system. */
 public interface ReplicatedRegistry {
   /** Replicates the whole registry, and all later changes, through this system's Akka cluster. */
   void attach(ActorSystem<?> gossip);

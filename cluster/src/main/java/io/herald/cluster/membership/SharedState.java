@@ -11,8 +11,8 @@ public interface SharedState {
   SharedState NONE = new SharedState() {};
 
   /**
-   * The ID of a replicated store's cluster, or an empty string until this node has found one. Empty
-   * with the other stores.
+   * With the replicated store, the cluster's ID, or an empty string until this node has learned it.
+   * With the other stores, an empty Optional.
    */
   default Optional<String> clusterId() {
     return Optional.empty();

@@ -33,7 +33,7 @@ public final class NodeActors implements Extension {
   /** The dispatcher for actors that a busy event loop must not delay. */
   public static final String DISPATCHER = "herald.cluster-dispatcher";
 
-  /** Timeout for a response. */
+  /** How long an actor may take to respond to a health check. */
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
   /** How long a result is cached, so that frequent checks are cheap. */
@@ -55,7 +55,6 @@ public final class NodeActors implements Extension {
 
   private NodeActors() {}
 
-  /** The instance for an ActorSystem. */
   public static NodeActors of(ActorSystem<?> system) {
     return system.registerExtension(ID);
   }

@@ -18,29 +18,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Counts the requests and connections that a node rejects, and logs a sample with the sender. Any
- * client can cause rejections and choose topic names, so both the series and the log lines are
- * limited. At debug level, every rejection is logged. Thread-safe.
+ * Counts the requests and connections that a node rejects, and logs a sample of them with their
+ * senders. Any client can cause rejections and choose topic names, so the numbers of metric series
+ * and log lines are both limited. At debug level, every rejection is logged. Thread-safe.
  */
 public final class Rejections {
   private static final Logger LOG = LoggerFactory.getLogger(Rejections.class);
 
-  /** The number of series with a topic. Further rejections are counted without their topic. */
+  /** Maximum number of series with a topic label. Beyond it, rejections are counted without one. */
   static final int SERIES_MAX = 2000;
 
-  /** The part of those for topics that do not exist, so that made-up names cannot take them all. */
+  /** Maximum number of series for nonexistent topics, so made-up names cannot use up the limit. */
   static final int UNKNOWN_SERIES_MAX = 100;
 
-  /** How long a series with a topic outlives its last rejection. */
+  /** How long a series with a topic label is retained after its last rejection. */
   static final Duration RETENTION = Duration.ofHours(1);
 
-  /** Each series logs one line in this time, and each reason {@link #LINES_MAX}. */
+  /** In this interval, at most one line is logged per series, and {@link #LINES_MAX} per reason. */
   static final Duration LOG_INTERVAL = Duration.ofSeconds(10);
 
   static final int LINES_MAX = 5;
   private static final int TEXT_LENGTH_MAX = 500;
 
-  /** After an AUTH with the wrong length, the rest of the secret is read as a command. */
+  /**
+   * Matches an invalid command that must not be logged. After an AUTH with the wrong length, the
+   * rest of the secret is parsed as a command.
+   */
   private static final Pattern UNKNOWN_INPUT =
       Pattern.compile("(?s)(invalid command )(?![A-Z_]{0,12}$).*");
 
@@ -96,7 +99,7 @@ public final class Rejections {
   private final LongSupplier nanos;
   private final Map<Reason, LogLimit> lines = new EnumMap<>(Reason.class);
 
-  // Guarded by this.
+  // The following fields are guarded by this object's lock.
   private final Map<Series, Counter> counters = new LinkedHashMap<>();
   private final Map<Series, Long> totals = new LinkedHashMap<>();
   private int unknownSeries;
@@ -114,7 +117,7 @@ public final class Rejections {
     this.nanos = nanos;
     for (Reason reason : Reason.values()) {
       lines.put(reason, new LogLimit(LINES_MAX, LOG_INTERVAL));
-      for (Port port : Port.values()) { // Prometheus sees no increase in a series that starts at 1
+      for (Port port : Port.values()) { // start at 0, so Prometheus sees the first increase
         counters.put(new Series(port, reason, ""), new Counter());
         totals.put(new Series(port, reason, ""), 0L);
       }

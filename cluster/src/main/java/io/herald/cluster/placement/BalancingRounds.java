@@ -14,15 +14,15 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Collects the reports of the nodes, and applies the {@link PlacementRule} to those whose state is
- * certain. A silent node or a shard without a leader delays the others by only one round. Not
- * thread-safe.
+ * Collects the nodes' load reports for each round, and applies the {@link PlacementRule} to the
+ * nodes that also reported in the previous round and whose reports match the current leaders. A
+ * silent node or a leaderless shard delays balancing by only one round. Not thread-safe.
  */
 final class BalancingRounds {
   private final IntFunction<Limits> limitsByShardCount;
   private final boolean countsEmptyShards;
   private final Map<Integer, Double> measured = new HashMap<>(); // in this round
-  private final Map<String, Map<Integer, List<String>>> reports = new HashMap<>(); // likewise
+  private final Map<String, Map<Integer, List<String>>> reports = new HashMap<>(); // this round
   private Limits limits; // null until the first round
   private PlacementRule rule;
   private ShardLoads loads;
@@ -52,18 +52,18 @@ final class BalancingRounds {
   /**
    * Ends a round.
    *
-   * @param leaders by shard
-   * @param mayMove if not, only the loads are updated
+   * @param leaders the leader of each shard, indexed by shard
+   * @param mayMove whether shards may be moved; if not, only the loads are updated
    */
   Decision end(List<Optional<String>> leaders, boolean mayMove) {
-    if (limits == null || limits.shardCount() != leaders.size()) { // a split divides the load
+    if (limits == null || limits.shardCount() != leaders.size()) { // a split invalidates the loads
       limits = limitsByShardCount.apply(leaders.size());
       rule = new PlacementRule(limits);
       loads = new ShardLoads();
     }
     loads.observe(measured);
     long leaderless = leaders.stream().filter(Optional::isEmpty).count();
-    // The store moves shards itself when a node joins or leaves.
+    // Skip one round after a node joins or leaves, because the store then moves shards itself.
     boolean mustWait =
         !hasWaited && (!reports.keySet().equals(nodesBefore) || leaderless > leaderlessBefore);
     Decision decision = mayMove && !mustWait ? decide(leaders) : new Decision(List.of(), Map.of());

@@ -31,11 +31,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves shards to less loaded nodes, with any shared store. Every node runs one and reports its
- * shards to the coordinator, which is the leader of the first shard that has one. That node applies
- * the {@link PlacementRule} once per round, and asks the shards' leaders to transfer them.
+ * Moves shards to less loaded nodes, with any shared store. Every node runs a balancer, which
+ * reports its shards to the coordinator: the leader of the lowest-numbered shard that has a leader.
+ * The coordinator applies the {@link PlacementRule} once per round, and asks the shards' leaders to
+ * transfer them.
  *
- * <p>It has no durable state, and a lost message only postpones a move.
+ * <p>The balancer has no durable state, and a lost message only postpones a move.
  */
 public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.Command> {
   /** Messages from the balancers of all nodes, and this one's timers. */
@@ -61,7 +62,7 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
   /** One move of a chain. */
   record Transfer(int shard, long epoch, String from, String to) {}
 
-  /** The failure is null if the shard has moved. */
+  /** The outcome of a transfer; {@code failure} is null if the shard has moved. */
   private record TransferEnded(List<Transfer> next, Throwable failure) implements Command {}
 
   private enum Tick implements Command {
@@ -170,7 +171,10 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
     }
   }
 
-  /** A report during a slow transfer would make the coordinator move a second shard instead. */
+  /**
+   * Reports this node's load to the coordinator. No report is sent during a transfer, because a
+   * slow transfer would look like a failure, and the coordinator would move a second shard.
+   */
   private void onReport() {
     if (runningTransfers > 0 || !leadership.acceptsShards() || !damper.mayBalance()) {
       return;

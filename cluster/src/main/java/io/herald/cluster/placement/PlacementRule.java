@@ -23,10 +23,10 @@ import java.util.function.Predicate;
 /**
  * Decides which shards move to balance the load.
  *
- * <p>A shard can move only to its candidates, so relieving a node may take a chain of moves: one of
- * its shards goes to B, and one of B's goes to C. Most chains have one move. The gain of a chain is
- * how far all its nodes end up below the former load of the first. A move briefly interrupts
- * partitions, so it must be worthwhile:
+ * <p>A shard can move only to its candidate nodes, so relieving node A may take a chain of moves:
+ * one of A's shards goes to B, and one of B's goes to C. Most chains have one move. The gain of a
+ * chain is A's load before the chain, minus the highest load of any of its nodes afterward. A move
+ * briefly interrupts partitions, so it must be worthwhile:
  *
  * <ul>
  *   <li>The loads of the first and last node differ by more than the threshold, and by more than
@@ -39,13 +39,13 @@ import java.util.function.Predicate;
  * </ul>
  *
  * <p>Regardless of these conditions, a node without shards gets one if another has several. No
- * chain leaves a node without shards, and each replaces a load with lower ones, so the placement
- * converges under constant load.
+ * chain leaves a node without shards, and each lowers the highest load among its nodes, so the
+ * placement converges under constant load.
  */
 public final class PlacementRule {
   private static final double GAIN_PER_LOAD_MIN = 0.25;
 
-  /** The pause before a failed move is tried again; a second stands for a round. */
+  /** The backoff before a failed move is retried. Each second here represents one round. */
   private static final Backoff RETRY = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(64));
 
   private record Destination(int shard, String node) {}
@@ -65,13 +65,13 @@ public final class PlacementRule {
   }
 
   /**
-   * Calculates the moves for one round. A move of the previous round that has not happened counts
-   * as failed, and others are tried before it is repeated.
+   * Calculates the moves for one round. If a move from the previous round has not happened, it
+   * counts as failed, and other moves are tried before it is retried.
    *
    * @param nodes the available nodes with their shards
    * @param loads by shard, in messages per second; above 0
    * @param candidates by shard, the nodes that may lead it
-   * @return chains, in which each move should start only once the one before it has succeeded
+   * @return chains of moves; each move should start only after the previous one has succeeded
    */
   public List<List<Move>> round(
       Map<String, ? extends Collection<Integer>> nodes,
@@ -128,7 +128,7 @@ public final class PlacementRule {
     private final IntFunction<? extends Collection<String>> candidates;
     private final Set<Integer> moved = new HashSet<>();
     private final double differenceMin;
-    private final double significantGain; // half the threshold of an average shard
+    private final double significantGain; // average shard load * threshold / 2
 
     Plan(
         Map<String, ? extends Collection<Integer>> nodes,
@@ -177,8 +177,8 @@ public final class PlacementRule {
     }
 
     /**
-     * A breadth-first search, which continues from each node once, with the lightest shard that
-     * reaches it.
+     * Finds the shortest acceptable chains from a node by breadth-first search. Each node is
+     * expanded only once, using the least loaded shard that can move to it.
      */
     private List<Chain> shortestChains(
         NodeShare first, Predicate<Step> mayTake, Predicate<Chain> mayEnd) {
@@ -232,7 +232,7 @@ public final class PlacementRule {
       return failure != null && round < failure.retryRound();
     }
 
-    /** A cooldown does not apply to a shard that has failed over since its move. */
+    /** Whether the shard is in its cooldown. A failover after the move ends the cooldown. */
     private boolean isResting(Step step) {
       Cooldown cooldown = cooldowns.get(step.shard());
       return cooldown != null
@@ -252,7 +252,10 @@ public final class PlacementRule {
       return distance(chain.to(), last.shard()) - distance(last.from(), last.shard());
     }
 
-    /** Returns the last move first, so that no node is overloaded if the chain is interrupted. */
+    /**
+     * Applies a chain to this plan. Returns its moves in reverse order, so that no node is
+     * overloaded if the chain is interrupted.
+     */
     List<Move> apply(Chain chain) {
       List<Move> moves = new ArrayList<>();
       for (Chain rest = chain; rest != null; rest = rest.last().before()) {
@@ -276,14 +279,14 @@ public final class PlacementRule {
       return before == null ? load : Math.max(load, before.last().heaviest());
     }
 
-    /** The gain without the node that receives this shard. */
+    /** The chain's gain up to this step, ignoring the node that receives this shard. */
     double gainMax() {
       return before == null ? load : Math.min(before.last().gainMax(), before.headroom() + load);
     }
   }
 
   private record Chain(NodeShare first, Step last, NodeShare to) {
-    /** How far the last node ends up below the former load of the first. */
+    /** The first node's load before the chain, minus the last node's load after it. */
     double headroom() {
       return first.load - to.load - last.load();
     }
@@ -322,7 +325,6 @@ public final class PlacementRule {
   public record Limits(
       double threshold, int movesMax, double idleLoad, int restRounds, int shardCount) {}
 
-  /** The move of a shard to another node. */
   public record Move(int shard, double load, String from, String to) {}
 
   /** A node's shards while a round is being calculated. */
@@ -341,7 +343,6 @@ public final class PlacementRule {
       shards.forEach(shard -> load += loads.applyAsDouble(shard));
     }
 
-    /** Moves a shard to another node. */
     void moveShard(int shard, double shardLoad, NodeShare to) {
       shards.remove(shard);
       load -= shardLoad;

@@ -14,9 +14,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Sends this node's requests for topics and partitions to their shards, and repeats them until they
- * are withdrawn. A {@link LocatorQueue} per shard sets the pace. Answers go directly to the actor
- * that asked. Nothing is durable.
+ * Sends this node's routing requests for topics and partitions to the leaders of their shards, and
+ * retries each request until it is withdrawn. One {@link LocatorQueue} per shard throttles the
+ * requests. Replies go directly to the requesting actor. Nothing is persisted.
  */
 public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   public sealed interface Command {}
@@ -29,9 +29,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   public record Update(List<Request> withdrawn, List<Request> wanted, boolean isUrgent)
       implements Command {}
 
-  /**
-   * What was sent to the shard may have been lost with its former leader, or the shard has split.
-   */
+  /** The shard has a new leader or has split, so the requests sent to it may have been lost. */
   public record LeaderChanged(int shard) implements Command {}
 
   private record Accepted(ShardHost.Accepted batch) implements Command {}
@@ -40,7 +38,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
     INSTANCE
   }
 
-  /** The slots for background requests, which the shards divide among them. */
+  /** Maximum number of concurrent background requests, divided among the shards. */
   private static final int SLOTS = 48;
 
   private static final int SLOTS_PER_SHARD_MIN = 2;
@@ -52,7 +50,9 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   private final ActorRef<ShardHost.Accepted> replies;
   private final Map<Integer, LocatorQueue> queues = new HashMap<>(); // by shard
 
-  /** The queue of each request, because a split changes the shard of its key. */
+  /**
+   * The queue that contains each request. It cannot be derived from the key after a shard split.
+   */
   private final Map<Request, LocatorQueue> placed = new HashMap<>();
 
   private Locator(
@@ -63,7 +63,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
       Set<Integer> silentShards) {
     super(context);
     this.silentShards = silentShards;
-    silentShards.clear(); // after a restart
+    silentShards.clear(); // may have stale entries if this actor has restarted
     this.timers = timers;
     this.leadership = leadership;
     this.host = host;
@@ -73,7 +73,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   /**
    * Creates the actor.
    *
-   * @param host this node's
+   * @param host this node's shard host
    * @param silentShards a thread-safe set, in which the actor keeps the shards that have not
    *     responded to its requests for 15 s
    */

@@ -22,9 +22,9 @@ import java.util.TreeSet;
  *                            └─────────────backoff─────────────┘
  * </pre>
  *
- * <p>Only one batch is outstanding, so a silent leader gets no new work. A request holds a slot
- * until it is answered, so a busy leader gets new work as it completes the old. Each priority has
- * its own slots. Time is counted in ticks, so a pause of this node causes no retries.
+ * <p>Only one batch is outstanding, so a silent leader gets no new work. A request occupies a slot
+ * until it is answered, so a busy leader gets new requests only as it completes earlier ones. Each
+ * priority has its own slots. Time is counted in ticks, so a pause of this node causes no retries.
  */
 final class LocatorQueue {
   static final Duration TICK = Duration.ofMillis(100);
@@ -33,21 +33,21 @@ final class LocatorQueue {
   static final int SLOT_TICKS = 10;
 
   /**
-   * Many overdue requests indicate overload, so background slots are held up to this many times as
-   * long.
+   * Many overdue requests indicate that the leader is overloaded. Background requests then keep
+   * their slots longer, by at most this factor.
    */
   private static final int SLOWDOWN_MAX = 5;
 
-  /** Urgent requests have this many times as many slots as the others. */
+  /** The ratio of urgent slots to background slots. */
   static final int URGENT_FACTOR = 4;
 
-  /** A leader that accepts no batch for this long is unreachable. Outlasts a failover. */
+  /** A leader that accepts no batch for this long is unreachable. A failover takes less time. */
   static final Duration SILENCE_MAX = Duration.ofSeconds(15);
 
   private static final Backoff BATCH_BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
 
-  /** Starts early, because an actor that is stopping loses its requests. */
+  /** The first retry comes quickly, because a request is lost if it reaches a stopping actor. */
   private static final Backoff URGENT_BACKOFF =
       new Backoff(TICK.multipliedBy(2), Duration.ofSeconds(2));
 
@@ -75,7 +75,7 @@ final class LocatorQueue {
     final Backoff backoff;
     final Set<Entry> holding = new HashSet<>();
 
-    /** Partitions come first, which completes the topics that have begun. */
+    /** Requests for partitions come first, so that partly located topics are completed first. */
     final NavigableSet<Entry> queued =
         new TreeSet<>(
             Comparator.comparing((Entry entry) -> entry.request.key().isTopic())
@@ -144,7 +144,7 @@ final class LocatorQueue {
     return entries.isEmpty();
   }
 
-  /** The number of the latest batch. A repetition has the same number. */
+  /** The sequence number of the latest batch. A retry of the batch has the same number. */
   long batchNumber() {
     return batchNumber;
   }
@@ -164,7 +164,7 @@ final class LocatorQueue {
     }
   }
 
-  /** Whether the current batch has been repeated in vain for {@link #SILENCE_MAX}. */
+  /** Whether the leader has not accepted the current batch for {@link #SILENCE_MAX}. */
   boolean isLeaderSilent() {
     return !batch.isEmpty() && now - batchSinceTick >= SILENCE_MAX.dividedBy(TICK);
   }
@@ -188,7 +188,10 @@ final class LocatorQueue {
     return batch.stream().map(entry -> entry.request).toList();
   }
 
-  /** Retries need no slot, because they start nothing that has already started. */
+  /**
+   * Adds new requests to the batch while slots are free, and then the retries that are due. Retries
+   * need no slot, because they cause no new work for the leader.
+   */
   private void fill(Lane lane) {
     lane.holding.removeIf(entry -> entry.slotEndTick <= now);
     while (lane.holding.size() < lane.slots && !lane.queued.isEmpty()) {
@@ -204,7 +207,7 @@ final class LocatorQueue {
     }
   }
 
-  /** Has no jitter, so that requests that were sent together are retried in one batch. */
+  /** The tick of the next retry. There is no jitter, so that a batch is also retried together. */
   private long after(Backoff backoff, int retries) {
     return now + backoff.exactDelay(retries).toMillis() / TICK.toMillis();
   }

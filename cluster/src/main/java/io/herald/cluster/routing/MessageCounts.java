@@ -4,9 +4,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The messages that one end of a subscription has sent and received. The balances of both ends add
- * up to zero, unless a message is lost or in transit, or one end is missing. {@link RemoteWatch}
- * can therefore check all subscriptions between two nodes with one number. Thread-safe.
+ * Counts the messages that one end of a subscription has sent and received. Its balance is sent
+ * minus received, plus a hash that has the opposite sign at the other end. The two balances add up
+ * to zero, unless a message is lost or in transit, or one end is missing. {@link RemoteWatch} can
+ * therefore check all subscriptions between two nodes with a single sum. Thread-safe.
  */
 public final class MessageCounts {
   private final long base;
@@ -23,7 +24,7 @@ public final class MessageCounts {
     return new MessageCounts(hash(consumer, partition));
   }
 
-  /** The channel's end of that subscription. */
+  /** The channel's end of a consumer's subscription to a partition. */
   public static MessageCounts ofChannel(long consumer, int partition) {
     return new MessageCounts(-hash(consumer, partition));
   }

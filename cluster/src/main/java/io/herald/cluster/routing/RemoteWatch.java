@@ -28,21 +28,23 @@ import java.util.stream.Stream;
 
 /**
  * Death watch for actors on other nodes. Akka death watch would quarantine an unresponsive node,
- * which then cannot reconnect without a restart. Here an unreachable node only causes notices to
- * the watchers, who may watch the same actor again. The node's heartbeats decide who is reachable.
+ * which then cannot reconnect without a restart. This class only notifies the watchers when a node
+ * becomes unreachable, and they may watch the same actor again. Heartbeats determine which nodes
+ * are reachable.
  *
- * <p>Each node has one of these actors, which asks its counterpart to watch the actor locally.
- * Messages between nodes can be lost, so the two compare their counts while there are watches. If a
- * watch or a notice was lost, or the other node has restarted, all watches are sent again in a new
- * session. They also compare the sums of the {@link MessageCounts} that come with watches.
+ * <p>Each node has one of these actors, which asks its counterpart on the target's node to watch
+ * the target locally. Messages between nodes can be lost, so while there are watches, the two
+ * actors periodically compare how many messages they have exchanged. If a watch or a notification
+ * was lost, or the other node has restarted, all watches are sent again in a new session. The two
+ * actors also compare the sums of the {@link MessageCounts} that are registered with watches.
  */
 public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Command> {
   private static final String NAME = "herald-remote-watch";
 
-  /** Ticks are counted instead of time, so that a pause of this node is not held against others. */
+  /** Time is counted in ticks, so that a pause of this node does not time out other nodes. */
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /** After a pause of this node, the others need a moment to hear it again. */
+  /** Ticks of unreachability to tolerate, because heartbeats need time to resume after a pause. */
   private static final int UNREACHABLE_TICKS_MAX = 1;
 
   private static final int TICKS_PER_COMPARISON = 20;
@@ -58,7 +60,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private record Notice(
       Runnable stopped, Runnable silent, LongSupplier balance, Runnable unbalanced) {}
 
-  /** Follows the commands that were in the mailbox, so that their paths share messages. */
+  /** Queued behind the commands in the mailbox, so that their actor paths are sent in batches. */
   private enum Flush implements Command {
     INSTANCE
   }
@@ -71,7 +73,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     INSTANCE
   }
 
-  // Between nodes. Each message names its sender's node, and actors by their serialized paths.
+  // Messages between nodes. Each carries the sender's node, and identifies actors by their paths.
 
   private record Watch(String node, long session, List<String> paths)
       implements Command, NodeMessage {}
@@ -92,7 +94,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     long watches;
     long stops;
     long ticks;
-    int unreachableTicks; // in a row
+    int unreachableTicks; // consecutive
 
     Stream<Notice> notices() {
       return noticesByPath.values().stream().flatMap(notices -> notices.values().stream());
@@ -106,7 +108,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   /** Another node's watches of actors on this node. */
   private static final class Incoming {
     final Set<String> paths = new HashSet<>();
-    final List<String> unsent = new ArrayList<>(); // have stopped
+    final List<String> unsent = new ArrayList<>(); // stopped actors not yet reported
     long session;
     long watches;
     long stops;
@@ -133,7 +135,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   /**
    * Starts this node's actor, off the event loops so that a busy broker does not delay it.
    *
-   * @param timeout how long after the first watch the heartbeats may take to reach a node
+   * @param timeout the grace period after the first watch on a node, in which heartbeats may not
+   *     have reached that node yet
    */
   public static void start(ActorSystem<?> system, Duration timeout) {
     Behavior<Command> behavior =
@@ -143,7 +146,10 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
         system, behavior, NAME, Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
   }
 
-  /** Sets the source of the reachable nodes; call it after {@link #start}. Until then, all are. */
+  /**
+   * Sets the supplier of the reachable nodes; call this after {@link #start}. Until then, all nodes
+   * count as reachable.
+   */
   public static void useHeartbeats(ActorSystem<?> system, Supplier<List<Address>> reachable) {
     on(system, system.address().toString()).tell(new UseHeartbeats(reachable));
   }
@@ -168,7 +174,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   }
 
   /**
-   * Watches the other end of a subscription, which must do the same.
+   * Watches the other end of a subscription, which must watch this end in the same way.
    *
    * @param unbalanced runs on another thread, at most every 5 s, while any subscription between the
    *     two nodes has messages that are lost or in transit
@@ -290,7 +296,10 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     }
   }
 
-  /** The other node is not told, because it keeps only one path per running actor. */
+  /**
+   * Removes a watch locally. The other node need not be told, because it stores only one path per
+   * watched actor, and only until that actor stops.
+   */
   private void onRemove(Remove remove) {
     Outgoing to = outgoing.get(remove.target().path().address().toString());
     if (to != null) {
@@ -354,7 +363,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     } else if (++to.unreachableTicks > UNREACHABLE_TICKS_MAX && to.ticks > graceTicks) {
       to.notices().forEach(notice -> notice.silent().run());
       to.noticesByPath.clear();
-      to.ticks = 0; // the watchers may watch again at once
+      to.ticks = 0; // restart the grace period for renewed watches
     }
   }
 

@@ -39,19 +39,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the topics and partitions (the entities) of the shards that this node leads, and routes
- * commands for all others to their leader's node. Messages do not pass through this actor.
+ * Runs the topics and partitions (the entities) of the shards that this node leads, and forwards
+ * commands for all other entities to their shard's leader. Messages do not pass through this actor.
  *
  * <pre>
  * following ──elected──► leading ──resigned──► stopping ──all entities stopped──► following
  * </pre>
  *
  * <p>An entity starts with its first command, and is restarted from the store if it fails. Entities
- * stash nothing: commands wait here, for a limited time, while their shard has no leader, and until
- * their entity sends {@link Resume}. Delivery is at most once, so senders retry.
+ * stash nothing. Instead, this actor buffers commands for a limited time, while their shard has no
+ * leader and until their entity sends {@link Resume}. Delivery is at most once, so senders retry.
  *
- * <p>An entity belongs to the shard in which it started. If a split moves its key, the successor
- * starts only after it has stopped.
+ * <p>An entity belongs to the shard in which it started. If a split moves its key to another shard,
+ * the new entity starts only after the old one has stopped.
  */
 public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command> {
   public static final String NAME = "herald-shards";
@@ -69,13 +69,19 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
    */
   public static final int WAITING_MAX = 10_000;
 
-  /** The share of each entity and shard beyond that limit, so that stuck ones block no others. */
+  /**
+   * Each entity and shard may queue this many commands even when {@code WAITING_MAX} is reached, so
+   * that a stuck one cannot block the others.
+   */
   private static final int WAITING_MIN = 16;
 
-  /** Outlasts a failover, but is shorter than the timeouts of requests, which get the reason. */
+  /**
+   * How long a command may wait. This is longer than a failover, but shorter than request timeouts,
+   * so that callers get the reason for the rejection instead of a timeout.
+   */
   private static final Duration WAIT_MAX = Duration.ofSeconds(15);
 
-  /** The limit while this node knows why it cannot use the store. */
+  /** How long a command may wait while the store is known to be unavailable to this node. */
   private static final Duration WAIT_MAX_WITHOUT_STORE = Duration.ofSeconds(3);
 
   /** Time for entities to flush their state; longer than any normal write. */
@@ -83,7 +89,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /** Creates entities, and knows their commands. */
+  /** Creates entities, and handles everything that depends on their command types. */
   public interface Entities {
     Behavior<Object> create(TopicOrPartition key, Ownership ownership);
 
@@ -107,9 +113,9 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /**
    * A command for an entity on any node.
    *
-   * @param epoch in which the sending node takes the receiver for the leader; 0 on the first node.
-   *     It is forwarded only to a later leader, so it cannot loop, and it waits only on a node that
-   *     has yet to learn of a change
+   * @param epoch the leader epoch that the sender knew when it routed the command here; 0 on the
+   *     originating node. A command is forwarded only to a leader with a higher epoch, so it cannot
+   *     loop. If the receiver knows no such leader, the command waits until it learns of one.
    */
   public record Envelope(TopicOrPartition key, NodeMessage command, long epoch)
       implements Command, NodeMessage {}
@@ -121,7 +127,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   public record Batch(List<Request> requests, Accepted reply, ActorRef<Accepted> replyTo)
       implements NodeMessage {}
 
-  /** A {@link Batch} has reached a leader that runs its shard. */
+  /** Confirms that a {@link Batch} has reached the node that is running its shard. */
   public record Accepted(int shard, long number) implements NodeMessage {}
 
   public record Elected(int shard, Ownership ownership) implements Command {}
@@ -138,16 +144,17 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** Stops all entities permanently, because the node is shutting down. */
   public record Stop(CompletableFuture<Done> stopped) implements Command {}
 
-  /** A command that its entity handles even while it is starting. */
+  /** A command that is delivered even while its entity is starting and other commands must wait. */
   public interface Urgent extends NodeMessage {}
 
   /**
-   * Holds back an entity's commands. It receives {@code confirmation} after its last one, and then
-   * sends {@link Resume}, or stops and leaves the rest to its successor.
+   * Starts buffering an entity's commands. The entity receives {@code confirmation} after the last
+   * command that was delivered. It must then either send {@link Resume}, or stop and leave the
+   * buffered commands to its successor.
    */
   public record Hold(TopicOrPartition key, Object confirmation) implements Command {}
 
-  /** An entity has started, or keeps running after {@link Hold}. */
+  /** Sent by an entity that is ready for commands, after starting or after a {@link Hold}. */
   public record Resume(TopicOrPartition key) implements Command {}
 
   /** An entity cannot start. Its waiting commands go to {@code reply}, which runs in this actor. */
@@ -203,7 +210,9 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** Commands for shards whose leader is unknown, or is not ready; by shard. */
   private final Map<Integer, Queue<Waiting>> unrouted = new HashMap<>();
 
-  /** All waiting commands. A sender's retries are equal to its first command, and are dropped. */
+  /**
+   * All waiting commands, for deduplication: a retry equals the original command and is dropped.
+   */
   private final Set<Envelope> held = new HashSet<>();
 
   private final LogLimit restartLog = new LogLimit(Duration.ofSeconds(10));
@@ -276,7 +285,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void route(Waiting command) {
     Envelope envelope = command.envelope();
-    if (leadership.shards() == 0) { // the sender takes this new node for its predecessor
+    if (leadership.shards() == 0) { // meant for a previous node at this address
       reject(command, "its node is starting");
       return;
     }
@@ -390,7 +399,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     byActor.put(entity.actor, entity);
     entity.startedNanos = NodeClock.monotonicNanos();
     entity.isHeld = true;
-    reroute(entity.waiting); // delivers the urgent ones
+    reroute(entity.waiting); // delivers only the urgent commands
   }
 
   private Optional<Entity> running(TopicOrPartition key) {
@@ -445,7 +454,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   // ---- shards
 
-  /** A leader resigns before a split, unless it has been deposed and does not know it yet. */
+  /**
+   * Stops the entities whose keys a split has moved to another shard. Normally there are none,
+   * because a leader resigns before a split, but a deposed leader may not have noticed yet.
+   */
   private void onShardsChanged() {
     for (Entity entity : List.copyOf(byKey.values())) {
       if (!entity.shard.isStopping && hasMoved(entity)) {
@@ -485,7 +497,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     var unused = stage.thenRun(() -> done.complete(Done.getInstance()));
   }
 
-  /** Stops the entities of a shard, which is null if they have stopped already. */
+  /** Stops the entities of a shard. {@code shard} is null if they have already stopped. */
   private CompletableFuture<Done> stop(Shard shard) {
     if (shard == null) {
       return CompletableFuture.completedFuture(Done.getInstance());
@@ -531,7 +543,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     boolean isAnyStopping = false;
     for (Shard shard : shards.values()) {
       isAnyStopping |= shard.isStopping;
-      // Without ownership, nothing that an entity could still store would count.
+      // Once leadership is lost, there is no point in waiting for entities to flush.
       boolean isOverdue =
           shard.isStopping
               && (!shard.ownership.isValid()

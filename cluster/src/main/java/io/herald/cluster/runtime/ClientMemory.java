@@ -85,7 +85,7 @@ public final class ClientMemory {
     this.responses = all.responses.of(budget.owner());
   }
 
-  /** A view that charges a topic. Ask the view that is charged whether memory is available. */
+  /** A view that charges memory to a topic. Check availability through the same view. */
   public ClientMemory of(TopicName topic) {
     return new ClientMemory(this, budget.of(topic));
   }
@@ -133,17 +133,18 @@ public final class ClientMemory {
   }
 
   /**
-   * The part of the budget that large HTTP request heads may use; they are charged to both budgets.
-   * A connection retains its largest head, so without this limit idle connections could block all
-   * others.
+   * The part of the budget for large HTTP request heads (request line and headers), which are
+   * charged to both this part and the whole budget. A connection retains memory for its largest
+   * head, so without this limit, idle connections could block all others.
    */
   public HeapBudget heads() {
     return heads;
   }
 
   /**
-   * The part of the budget that publishes may use while they wait for their topic's publish limit;
-   * they are charged to both budgets. Without this limit, they could block all other topics.
+   * The part of the budget for publishes that are delayed by their topic's publish limit, which are
+   * charged to both this part and the whole budget. Without this limit, they could block all other
+   * topics.
    */
   public HeapBudget throttled() {
     return throttled;
@@ -176,11 +177,11 @@ public final class ClientMemory {
   }
 
   /**
-   * Whether a connection must be closed, because more input has arrived than it has requested. One
-   * read can return many TLS records, and when a client hangs up, io_uring reads everything it has
-   * sent.
+   * Whether a connection must be closed because it has buffered too much input that it did not
+   * request. Such input arrives despite backpressure: one read can return many TLS records, and
+   * when a client hangs up, io_uring reads everything that the client has sent.
    *
-   * @param waitingBytes the input that was already waiting
+   * @param waitingBytes the input that was already buffered
    * @param newBytes the input that has just arrived
    */
   public boolean rejectsUnrequested(long waitingBytes, long newBytes) {
@@ -189,10 +190,7 @@ public final class ClientMemory {
         || (waitingBytes >= SMALL_BYTES && isOverdrawn());
   }
 
-  /**
-   * Whether any client is waiting for memory. If so, slow clients are not allowed to keep the
-   * memory that they hold.
-   */
+  /** Whether any client is waiting for memory. If so, slow clients may not keep their memory. */
   public boolean hasWaiters() {
     return budget.hasWaiters();
   }

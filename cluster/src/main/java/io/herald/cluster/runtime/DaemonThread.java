@@ -27,7 +27,7 @@ public record DaemonThread(String name) implements ThreadFactory {
             return new FutureTask<>(task, result) {
               @Override
               public boolean cancel(boolean interrupts) {
-                remove(this); // or the queue would grow while all threads hang
+                remove(this); // otherwise the queue would grow while all threads hang
                 return super.cancel(interrupts);
               }
             };

@@ -33,10 +33,11 @@ import java.util.function.Supplier;
  * reject or evict. All sizes are in bytes. Thread-safe.
  *
  * <p>Memory is charged to an owner, usually a topic, through the view that {@link #of} returns. The
- * budgets below charge one common owner. <b>An owner within its minimum, an eighth of the budget,
- * does not count what others use beyond theirs.</b> That memory often cannot be reclaimed, so the
- * budget may be overdrawn by one minimum. The first three minimums are available regardless,
- * because a restart or failover can load a topic that exceeds the whole budget.
+ * constants below charge one common owner. Each owner has a minimum, which is an eighth of the
+ * budget. <b>For an owner that stays within its minimum, other owners' usage counts only up to
+ * their minimums.</b> Their excess often cannot be reclaimed, so the budget may be overdrawn by one
+ * minimum. A total of three minimums is available however far the budget is overdrawn, because a
+ * restart or failover can load a topic that exceeds the whole budget.
  */
 public final class HeapBudget {
   /**
@@ -49,7 +50,10 @@ public final class HeapBudget {
 
   private static final int MINIMUMS_PER_BUDGET = 8;
 
-  /** One for a topic that has taken the rest, one for the common owner, and one for the others. */
+  /**
+   * How many minimums are always available: one for a topic that has filled the budget, one for the
+   * common owner, and one for all other owners.
+   */
   private static final int GUARANTEED_MINIMUMS = 3;
 
   private static final String COMMON_OWNER = "clients without a topic";
@@ -95,7 +99,7 @@ public final class HeapBudget {
   /** Counters of other nodes, from which the console computes rates. */
   public static final HeapBudget CONSOLE = share("console", 1, () -> 0);
 
-  /** The most that a waiting client can hold: the last input read from its socket. */
+  /** The most memory that a waiting client can retain: the last input read from its socket. */
   private static final int WAITING_BYTES = 256 << 10;
 
   private final Supplier<Pool> pool;
@@ -167,7 +171,7 @@ public final class HeapBudget {
     return of("topic " + topic);
   }
 
-  /** A view that charges another kind of owner, which is named as in a log line. */
+  /** A view that charges an owner other than a topic. The name is used as is in log lines. */
   public HeapBudget of(String otherOwner) {
     return new HeapBudget(pool, otherOwner);
   }
@@ -221,8 +225,9 @@ public final class HeapBudget {
   }
 
   /**
-   * The usage that counts for this owner if it takes {@code more} bytes. Compare thresholds other
-   * than the limit with this, not with {@link #bytes}.
+   * The budget's usage as it applies to this owner after taking {@code more} bytes. If the owner
+   * stays within its minimum, other owners count only up to theirs. Use this instead of {@link
+   * #bytes} to check any threshold other than the limit.
    */
   public long effectiveBytes(long more) {
     long all = bytes() + more;
@@ -258,17 +263,17 @@ public final class HeapBudget {
         || bytes() + more - pool().minimum <= limitBytes();
   }
 
-  /** The budget's own share. */
+  /** The budget's nominal size, without borrowing or lending. */
   public long bytesMax() {
     return pool().bytesMax;
   }
 
-  /** The budget's own share, plus what it can currently borrow or minus what it has lent. */
+  /** The budget's nominal size, plus what it can currently borrow or minus what it has lent. */
   public long limitBytes() {
     return pool().bytesMax + pool().borrowable.getAsLong();
   }
 
-  /** The bytes in use beyond the budget's own share. */
+  /** The bytes in use beyond the budget's nominal size. */
   public long borrowedBytes() {
     return Math.max(0, bytes() - pool().bytesMax);
   }
@@ -285,7 +290,7 @@ public final class HeapBudget {
         .orElse(this);
   }
 
-  /** Describes the usage for the log. It names the largest owner, so no client may see it. */
+  /** Describes the usage for the log. Never send this to a client: it names the largest owner. */
   public String describe() {
     HeapBudget largest = largest();
     return String.format(
@@ -329,7 +334,7 @@ public final class HeapBudget {
     }
   }
 
-  /** Charges memory that this owner holds to another owner of the same budget instead. */
+  /** Moves a charge of {@code held} bytes from this owner to another owner of the same budget. */
   public void transfer(long held, HeapBudget to) {
     if (held != 0) {
       synchronized (pool()) {
@@ -359,7 +364,7 @@ public final class HeapBudget {
    * not touch shared state; the connection and channel limits bound the remainder.
    *
    * @param counted the result of the previous call for this user; initially 0
-   * @param held the bytes that the user now holds; 0 when it stops
+   * @param held the bytes that the user now retains; 0 when it stops
    * @return the amount now charged
    */
   public long recount(long counted, long held) {
@@ -367,8 +372,9 @@ public final class HeapBudget {
   }
 
   /**
-   * Like {@link #recount(long, long)}, but for a channel in one partition. There are so many of
-   * these that uncounted blocks of the usual size would use as much heap as all topics.
+   * Like {@link #recount(long, long)}, but with smaller blocks, for a channel in one partition.
+   * Channels are so numerous that, with the usual block size, their uncounted remainders could use
+   * as much heap as all topics.
    */
   public long recountChannel(long counted, long held) {
     return recount(counted, held, CHANNEL_BLOCK_BYTES);
@@ -396,9 +402,9 @@ public final class HeapBudget {
   private static final class Line {
     final Pool pool;
     final long limit;
-    final Map<String, Deque<Reservation>> byOwner = new LinkedHashMap<>(); // in the order of turns
+    final Map<String, Deque<Reservation>> byOwner = new LinkedHashMap<>(); // in turn order
     volatile int waiting;
-    long heldBytes; // by those that wait for more
+    long heldBytes; // already charged to reservations that are waiting to grow
 
     Line(Pool pool, long limit) {
       this.pool = pool;
@@ -443,13 +449,14 @@ public final class HeapBudget {
           byOwner.put(owner, rest);
         }
         next.admit();
-        admitted.add(next.admitted); // read under the lock, because growth replaces it
+        admitted.add(next.admitted); // read under the lock: awaitGrowth replaces it
       }
     }
 
     /**
-     * The reservation whose turn it is, if it fits; otherwise a guaranteed one, or null. Those that
-     * hold memory go first, or ever more clients would start and then wait with theirs.
+     * The next reservation to admit: the one whose turn it is if it fits, otherwise one within its
+     * owner's guaranteed minimum, otherwise null. Reservations that are waiting to grow go first.
+     * Otherwise, more and more clients would start, and then wait while retaining memory.
      */
     private Reservation next() {
       boolean hasTurn = true;
@@ -472,7 +479,8 @@ public final class HeapBudget {
 
   /**
    * A queue of clients waiting for a large reservation. Owners take turns, and the clients of one
-   * owner are admitted in order. A reservation that is guaranteed does not wait for other owners.
+   * owner are admitted in order. A reservation within its owner's guaranteed minimum does not wait
+   * for other owners.
    */
   public static final class WaitQueue {
     private final Line line;
@@ -493,15 +501,15 @@ public final class HeapBudget {
       return line.waiting;
     }
 
-    /**
-     * Whether a client must be rejected because the waiting clients already hold too much memory.
-     */
+    /** Whether a client must be rejected because waiting clients already retain too much memory. */
     public boolean rejects(long wanted) {
       return share(wanted) > 0 && isFull(Math.max(1, budget.bytesMax() / WAITING_BYTES));
     }
 
     /**
-     * Whether {@code places} clients wait. Owners have a minimum of the places, as of the memory.
+     * Whether the queue is full for this owner, given a capacity of {@code places} clients. As with
+     * memory, an owner with less than its minimum share of the places may exceed the capacity
+     * slightly.
      */
     public boolean isFull(long places) {
       if (line.waiting < places) {
@@ -557,8 +565,8 @@ public final class HeapBudget {
     }
 
     /**
-     * Runs {@code work} as soon as its memory is available, and holds the memory until it
-     * completes.
+     * Runs {@code work} as soon as its memory is available, and keeps the memory reserved until the
+     * work completes.
      *
      * @param executor runs the work if it had to wait
      * @param ifGone receives an action to run if the client disconnects; the wait then ends, and
@@ -586,8 +594,8 @@ public final class HeapBudget {
     private final WaitQueue queue;
     private final HeapBudget budget;
     private Runnable admitted;
-    private long bytes; // charged
-    private long missing; // charged at its admission
+    private long bytes; // already charged to the budget
+    private long missing; // to be charged on admission
     private volatile boolean isAdmitted;
 
     private Reservation(WaitQueue queue, Runnable admitted) {
@@ -625,12 +633,12 @@ public final class HeapBudget {
     }
 
     /**
-     * Waits for a larger size, ahead of the clients that have not started. Meanwhile, it keeps only
-     * the {@code held} bytes that are in use.
+     * Waits until this reservation can grow to {@code wanted} bytes, ahead of the clients that have
+     * not started. Meanwhile, it keeps only the {@code held} bytes that are in use.
      *
      * @param onAdmitted runs on any thread
-     * @return false, without waiting, if such clients would hold more than a quarter of the
-     *     capacity, because they could then wait for each other forever
+     * @return false, without waiting, if the reservations that are waiting to grow would retain
+     *     more than a quarter of the capacity, because they could then deadlock
      */
     public boolean awaitGrowth(long wanted, long held, Runnable onAdmitted) {
       synchronized (budget.pool()) {

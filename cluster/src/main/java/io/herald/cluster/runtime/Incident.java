@@ -5,8 +5,9 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * An event that may have cost data, and after which the node continues. Most happen at startup,
- * before the first scrape, so a counter would show no increase. Thread-safe.
+ * An event that may have caused data loss, but that the node survives. The metrics show whether one
+ * happened recently. A counter would show no increase, because most incidents happen at startup,
+ * before the first scrape. Thread-safe.
  */
 public enum Incident {
   /** The data directory was not closed cleanly. */
@@ -27,7 +28,7 @@ public enum Incident {
     LAST_NANOS.put(this, NodeClock.monotonicNanos());
   }
 
-  /** Whether this process has reported it within {@link #RECENT}. */
+  /** Whether this process has reported this incident within {@link #RECENT}. */
   public boolean isRecent() {
     Long last = LAST_NANOS.get(this);
     return last != null && NodeClock.monotonicNanos() - last < RECENT.toNanos();

@@ -23,8 +23,8 @@ import java.util.concurrent.atomic.AtomicLong;
  *   |                           |  audit log    |  audit log   |
  * </pre>
  *
- * <p>The last quarter is for changes that are already under way. No audited change may begin then;
- * see {@link #isAuditBlocked}.
+ * <p>The last quarter is reserved for the audit lines of changes that are already under way. Once
+ * the queue is that full, no new audited change may begin; see {@link #isAuditBlocked}.
  */
 public final class LogQueue {
   /** The name of the audit logger. */
@@ -81,14 +81,14 @@ public final class LogQueue {
   /** The queue in front of one appender. */
   static final class Bounded extends AsyncAppender {
     private final LoggerContext loggers;
-    private long unreported; // dropped lines; guarded by this
+    private long unreported; // dropped lines not yet logged; guarded by this
 
     Bounded(LoggerContext loggers, Appender<ILoggingEvent> target) {
       this.loggers = loggers;
       setContext(loggers);
       setName("queued " + target.getName());
       setQueueSize(LINES_MAX);
-      setDiscardingThreshold(0); // append decides
+      setDiscardingThreshold(0); // append() decides which lines to drop
       setNeverBlock(true);
       setMaxFlushTime(FLUSH_MILLIS);
       addAppender(target);

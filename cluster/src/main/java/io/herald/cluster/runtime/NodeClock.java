@@ -81,7 +81,7 @@ public final class NodeClock {
   private volatile long steadySince; // on the monotonic clock
   private volatile boolean wasDoubted;
   private volatile int steps;
-  private boolean lacksDowntime; // true if resumed from the stored time; guarded by this
+  private boolean lacksDowntime; // resumed from the saved time; guarded by this
 
   /**
    * The time of this clock at one reading of the monotonic clock.
@@ -91,7 +91,10 @@ public final class NodeClock {
   private record Sample(long nanos, long monotonicNanos, boolean isAhead) {}
 
   /**
-   * How far the system clock is ahead of this one, and the monotonic time at which the jump began.
+   * A jump of the system clock that this clock has not followed yet.
+   *
+   * @param nanos how far the system clock is ahead of this clock
+   * @param since the monotonic time at which the jump began
    */
   private record Jump(long nanos, long since) {}
 
@@ -142,7 +145,7 @@ public final class NodeClock {
     return node.monotonic.getAsLong();
   }
 
-  /** The number of steps so far. When it changes, deadlines in memory are no longer valid. */
+  /** How often this clock has followed a jump. A change invalidates all deadlines in memory. */
   public static int steps() {
     return node.steps;
   }
@@ -153,17 +156,17 @@ public final class NodeClock {
   }
 
   /**
-   * Whether data that has reached this age may be deleted. This is true once the clock has run
-   * without a step for that long, which makes the age certain, or for an hour. Call this after
-   * reading the time, because reading may cause a step.
+   * Whether data that has reached this age may be deleted. This requires that the clock has run
+   * without a step for {@code ageMillis}, which makes the age certain, or for an hour if that is
+   * shorter. Call this after reading the time, because reading may cause a step.
    */
   public static boolean mayExpire(long ageMillis) {
     return node.steadyNanos() / NANOS_PER_MILLI >= Math.min(ageMillis, ERROR_MAX.toMillis());
   }
 
   /**
-   * When something from this time reaches an age and {@link #mayExpire} accepts it, unless the
-   * clock steps first; in milliseconds since 1970.
+   * The earliest time at which data from {@code sinceMillis} has reached {@code ageMillis} and
+   * {@link #mayExpire} allows its deletion, assuming no further step. In milliseconds since 1970.
    */
   public static long expiryMillis(long sinceMillis, long ageMillis) {
     long steadyFrom = millis() - node.steadyNanos() / NANOS_PER_MILLI;

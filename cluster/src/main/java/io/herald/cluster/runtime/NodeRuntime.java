@@ -13,8 +13,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
 /**
- * What a node gets from its process besides Akka and the {@link NodeClock}: threads, timers, a heap
- * and singletons. The simulation substitutes one for each of its nodes (decision 76). Thread-safe.
+ * The process-wide resources that a node uses besides Akka and the {@link NodeClock}: threads,
+ * timers, a heap and singletons. The simulation installs a separate runtime for each simulated node
+ * (decision 76). Thread-safe.
  */
 public class NodeRuntime {
   private static volatile NodeRuntime current = new NodeRuntime();
@@ -68,7 +69,7 @@ public class NodeRuntime {
     return future;
   }
 
-  /** A singleton that is created on first use. Use it for all static state that changes. */
+  /** A lazily created singleton, one per runtime. Use it for all mutable static state. */
   public static final class Local<T> implements Supplier<T> {
     private record Value<T>(NodeRuntime owner, T value) {}
 
@@ -88,7 +89,7 @@ public class NodeRuntime {
     @SuppressWarnings("unchecked") // only this method stores the value
     private T find(NodeRuntime runtime) {
       synchronized (this) {
-        if (!runtime.locals.containsKey(this)) { // not computeIfAbsent: it may use other singletons
+        if (!runtime.locals.containsKey(this)) { // computeIfAbsent forbids nested calls
           runtime.locals.put(this, factory.get());
         }
       }

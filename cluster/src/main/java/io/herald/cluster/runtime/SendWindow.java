@@ -3,21 +3,22 @@ package io.herald.cluster.runtime;
 import java.time.Duration;
 
 /**
- * How many bytes a sender may have in flight to another node: as many as the path has completed in
- * the last four round trips, but in no more than the last second. A long path therefore gets the
- * window that fills it, while a short or slow one keeps the minimum and builds no long queue. The
- * caller limits the result to its memory budget (decision 92).
+ * How many bytes a sender may have in flight to another node. The window equals the bytes completed
+ * in the last four round trips, or in the last second if that is shorter. A high-latency link
+ * therefore gets a window that fills it, while a low-latency or slow link keeps the minimum and
+ * builds no long queue. The caller limits the result to its memory budget (decision 92).
  *
- * <p>Any queue lengthens the round trip, so a longer one counts only if it began on an idle path.
- * Not thread-safe.
+ * <p>Queuing inflates the measured round-trip time, so a higher measurement is accepted only if the
+ * timed send began on an idle link. Not thread-safe.
  */
 public final class SendWindow {
   /**
-   * Under load, a write waits for up to two others, so three round trips would not allow growth.
+   * The length of a measuring period, in round trips. Under load, a write waits for up to two other
+   * writes, so with only three round trips, the window could not grow.
    */
   private static final int ROUND_TRIPS = 4;
 
-  /** A tenth of the deadline of an append. */
+  /** The longest measuring period: a tenth of an append's deadline. */
   private static final long PERIOD_NANOS_MAX = Duration.ofSeconds(1).toNanos();
 
   private static final long NOT_TIMED = -1;
@@ -29,7 +30,7 @@ public final class SendWindow {
   private long completedBytes; // in the current period
   private long previousBytes; // in the period before
 
-  // One send at a time is timed.
+  // The round-trip time is measured for one send at a time.
   private long bytesBeforeTimed = NOT_TIMED;
   private long timedSinceNanos;
   private boolean wasIdle;
@@ -46,7 +47,7 @@ public final class SendWindow {
 
   /**
    * Reports the bytes that are now in flight. An increase counts as sent, and a decrease as
-   * completed, so call this between the two.
+   * completed, so report sends and completions in separate calls, or they cancel out.
    *
    * @param nowNanos monotonic time
    */

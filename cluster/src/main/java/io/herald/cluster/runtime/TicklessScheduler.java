@@ -61,8 +61,8 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
   }
 
   /**
-   * Makes the timers that repeat every second, or less often, skip their task until this time has
-   * passed since its last run. Zero restores their own intervals.
+   * Slows down all timers with an interval of a second or more: they skip their task until {@code
+   * pauseMin} has passed since its last run. Zero restores their normal intervals.
    */
   public void slowDown(Duration pauseMin) {
     pauseMinNanos = pauseMin.toNanos();
@@ -151,7 +151,7 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
         dueNanos = nextDue.applyAsLong(dueNanos);
         arm();
       } catch (RuntimeException failure) {
-        // Akka ends the timer of a stopped actor with such an exception.
+        // Akka throws an exception without a stack trace to end a stopped actor's timer.
         if (!(failure instanceof NoStackTrace)) {
           throw failure;
         }

@@ -16,12 +16,12 @@ import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 
 /**
  * Opens HTTP connections that are closed when their call to {@link Workers} times out. A socket has
- * no write timeout, so a stalled upload would otherwise hold its thread forever.
+ * no write timeout, so a stalled upload would otherwise block its thread forever.
  */
 final class AbortableConnections implements SdkHttpClient {
   private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
 
-  /** One instance, because the JDK reuses a connection only with the same factory. */
+  /** Shared by all requests, because the JDK reuses a connection only with the same factory. */
   private final SSLSocketFactory tls;
 
   private final Duration timeout;
@@ -67,10 +67,13 @@ final class AbortableConnections implements SdkHttpClient {
 
   @Override
   public void close() {
-    // The JDK keeps the idle connections.
+    // Nothing to close: the JDK manages the idle connections.
   }
 
-  /** Without SO_LINGER, closing a TLS socket waits for a blocked write instead of ending it. */
+  /**
+   * Sets SO_LINGER to 0. Otherwise, closing a TLS socket waits for a blocked write instead of
+   * aborting it.
+   */
   private static final class WithoutLinger extends SSLSocketFactory {
     private final SSLSocketFactory standard;
 

@@ -24,35 +24,42 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A data directory's ID in the archive. A copy of the directory takes a new ID, so that it leaves
- * the original's objects alone; see decision 80. Thread-safe.
+ * The ID under which a data directory owns objects in the archive. A copy of the directory takes a
+ * new ID, so that it never modifies the original's objects; see decision 80. Thread-safe.
  *
  * <p>A directory is a copy if its path, inodes or restore mark differ from the recorded ones, or if
  * the archive has a higher counter for its ID. Each probe raises that counter, first in the
- * directory and then in the archive, so only another directory can have written a higher one.
+ * directory and then in the archive, so only another directory can have written a higher value.
  *
  * <pre>
  * DIR/archive-owner   the random ID
  * DIR/archive-claim   three lines: the counter, the boot and device that raised it, the location
  * </pre>
  *
- * <p>Neither file is part of a backup. The operator confirms a move by deleting the claim.
+ * <p>Neither file is part of a backup. To confirm that a directory was moved rather than copied,
+ * the operator deletes the claim file.
  */
 public final class ArchiveOwner {
-  /** An original that is running raises the counter twice in this time. */
+  /**
+   * How long a possible copy watches the archive's counter before it uses its ID. If the original
+   * is still running, it raises the counter twice in this time.
+   */
   static final Duration WATCH = Duration.ofMinutes(1);
 
   private static final Logger LOG = LoggerFactory.getLogger(ArchiveOwner.class);
   private static final String ID = "archive-owner";
   private static final String CLAIM = "archive-claim";
 
-  /** The steps are random, so that two directories do not reach the same value. */
+  /** The largest counter increment. Increments are random, so that two directories diverge. */
   private static final int STEP_MAX = 1 << 24;
 
-  /** Without a claim, the directory accepts the archive's counter. */
+  /** The counter if there is no claim file. The directory then adopts the archive's counter. */
   private static final long UNKNOWN = -1;
 
-  /** Durably changes whatever else names the owner of the objects. May be repeated. */
+  /**
+   * Called when the directory turns out to be a copy, to durably replace any other ID that names
+   * the owner of its objects. It may be called more than once.
+   */
   public interface CopyListener {
     CopyListener NONE = () -> {};
 
@@ -98,7 +105,7 @@ public final class ArchiveOwner {
       becomeCopy("it has been copied, moved or restored");
     } else {
       counter = Long.parseLong(lines[0]);
-      mayRunElsewhere = !lines[1].equals(mount); // on the same mount, the lock rules that out
+      mayRunElsewhere = !lines[1].equals(mount); // else the directory lock rules it out
     }
   }
 
@@ -139,9 +146,10 @@ public final class ArchiveOwner {
   }
 
   /**
-   * Compares the counter that the archive has for an ID, which is 0 if it has none.
+   * Compares the archive's counter for an ID (0 if it has none) with the local counter, and takes a
+   * new ID if that shows this directory to be a copy.
    *
-   * @return the counter to store there next, if any
+   * @return the counter to store in the archive next, if any
    */
   OptionalLong compare(String readId, long archived) throws IOException {
     OptionalLong next = OptionalLong.empty();
@@ -164,14 +172,20 @@ public final class ArchiveOwner {
     return next;
   }
 
-  /** A snapshot that was taken a moment ago still has the current counter. */
+  /**
+   * Whether this directory must keep watching the archive's counter. A fresh disk snapshot has the
+   * same counter as its original, so it is detected only once the original raises the counter.
+   */
   private boolean isWatching() {
     long now = nanos.getAsLong();
     watchedSinceNanos = OptionalLong.of(watchedSinceNanos.orElse(now));
     return mayRunElsewhere && now - watchedSinceNanos.getAsLong() < WATCH.toNanos();
   }
 
-  /** A node with a full disk must still be able to evict its segments. */
+  /**
+   * Writes the claim file, and returns empty if that fails. The failure is tolerated, because a
+   * node with a full disk must still be able to evict its segments.
+   */
   private OptionalLong tryClaim(long next) {
     try {
       claim(next);
@@ -189,7 +203,7 @@ public final class ArchiveOwner {
 
   private void becomeCopy(String reason) throws IOException {
     if (confirmed.isDone()) {
-      confirmed = new CompletableFuture<>(); // nothing is deleted if the following steps fail
+      confirmed = new CompletableFuture<>(); // blocks deletions even if the next steps fail
     }
     listener.onCopy();
     takeNewId();
@@ -201,7 +215,7 @@ public final class ArchiveOwner {
         reason);
   }
 
-  /** The claim comes last, so after a crash, the directory is still recognized as a copy. */
+  /** Writes the claim file last, so that after a crash, the directory is still seen as a copy. */
   private void takeNewId() throws IOException {
     String next = RandomName.of("");
     write(ID, next);

@@ -27,7 +27,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 
 /**
- * Tries each kind of request that Herald needs, and identifies the archive. Thread-safe.
+ * Tests each kind of request that Herald needs, and identifies the archive. Thread-safe.
  *
  * <pre>
  * archive-id           a random number, written by the first node that finds none
@@ -35,8 +35,8 @@ import java.util.stream.Collectors;
  * probes/NODE.counter  reveals a copy of the node's data directory; see {@link ArchiveOwner}
  * </pre>
  *
- * <p>A copy of an archive has the same ID, so that an archive can be moved. Nodes therefore prove
- * that they share one by reading each other's probe objects.
+ * <p>A copy of an archive has the same ID, so that an archive can be moved. Equal IDs therefore do
+ * not prove that nodes share an archive; they prove it by reading each other's probe objects.
  */
 final class ArchiveProbe {
   private static final String ID_KEY = "archive-id";
@@ -60,7 +60,10 @@ final class ArchiveProbe {
     return PROBES + UUID.nameUUIDFromBytes(id.getBytes(UTF_8));
   }
 
-  /** The counter comes first, so that a copy does not overwrite the original's probe object. */
+  /**
+   * Runs the probe. It checks the counter first, so that a copied data directory takes a new ID
+   * before it can overwrite the original's probe object.
+   */
   CompletableFuture<Access> run() {
     Map<Permission, Throwable> ofCounter = new ConcurrentSkipListMap<>();
     return attempt(Permission.GET, ofCounter, () -> raiseCounter(ofCounter))
@@ -97,7 +100,7 @@ final class ArchiveProbe {
                     Permission.GET,
                     new IOException("an object that was just written cannot be read"));
               }
-              if (failures.isEmpty()) { // otherwise those name the cause
+              if (failures.isEmpty()) { // other failures explain the cause better
                 failures.putAll(ofCounter);
               }
               String proof = own.join() == nonce ? key + " " + nonce : "";
@@ -106,7 +109,7 @@ final class ArchiveProbe {
             });
   }
 
-  /** Completes with 0 after a failure. */
+  /** Runs a request. If it fails, records the failure and completes with 0. */
   private CompletableFuture<Integer> attempt(
       Permission permission, Map<Permission, Throwable> failures, Blocking<Integer> request) {
     return workers
@@ -124,13 +127,16 @@ final class ArchiveProbe {
     return store.list(PROBES, Optional.empty(), 1).objects().size();
   }
 
-  /** The permission is checked even if the object does not exist. */
+  /** Deletes a nonexistent object, which is enough to test the permission. */
   private int delete() throws IOException {
     store.delete(PROBES + "none");
     return 0;
   }
 
-  /** Reads the ID again after writing it, because another node may have done the same. */
+  /**
+   * Returns the archive's ID, and creates it if there is none. A new ID is read back, because
+   * another node may have written one concurrently.
+   */
   private int identify(boolean canWrite) throws IOException {
     int id = read(ID_KEY);
     if (id != 0 || !canWrite) {

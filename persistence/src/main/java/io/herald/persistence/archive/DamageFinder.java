@@ -27,7 +27,7 @@ public final class DamageFinder implements LogBundleReader.Remains {
     if (event instanceof MessagesAppended appended) {
       MessageBatch batch = appended.batch();
       endGap(sequenceNr, batch.baseOffset());
-      // A former leader may have written more, which was never acknowledged.
+      // Ignore batches past the segment's end: a former leader's unacknowledged writes.
       intactMessages += batch.baseOffset() < segment.endOffset() ? batch.count() : 0;
       nextSequenceNr = sequenceNr + 1;
       nextOffset = batch.endOffset();

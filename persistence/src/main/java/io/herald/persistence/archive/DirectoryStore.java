@@ -28,12 +28,12 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * Objects as files under a directory, which is often a network mount.
+ * Stores objects as files under a directory, which is often a network mount.
  *
  * <p>An unmounted file system looks like a missing or empty directory. The root is therefore never
- * created, and it gets a marker file on first use. Once a node has seen the marker, which it
- * records in its data directory, the store is unavailable without it. The exception is the very
- * directory that had the marker, by device and inode: that one is mounted and has been emptied.
+ * created, and it gets a marker file on first use. A node records in its data directory that it has
+ * seen the marker, and from then on treats a missing marker as an outage. The exception is a root
+ * with the same device and inode as before, which is evidently mounted and has been emptied.
  */
 final class DirectoryStore implements ObjectStore {
   static final String MARKER = ".herald-archive";
@@ -49,13 +49,14 @@ final class DirectoryStore implements ObjectStore {
 
   private final Path root;
   private final Path seen; // null without a data directory
-  private final Object directories = new Object(); // held to create or remove one
-  private String recorded; // the content of that file; null until it has been read
+  private final Object directories = new Object(); // lock for creating and removing directories
+  private String recorded; // the content of the "seen" file; null until it has been read
 
   /**
    * Creates the store without accessing the directory.
    *
-   * @param seen the local file that has the root's path and identity once its marker has been seen
+   * @param seen a local file that records the root's path and identity once its marker has been
+   *     seen
    */
   DirectoryStore(Path root, Path seen) {
     this.root = root;
@@ -135,7 +136,7 @@ final class DirectoryStore implements ObjectStore {
       }
       return range.array();
     } catch (NoSuchFileException e) {
-      isInitialized(); // fails if the file may only be out of reach
+      isInitialized(); // throws if the archive may just be unmounted
       throw ObjectStore.missing();
     }
   }
@@ -144,7 +145,7 @@ final class DirectoryStore implements ObjectStore {
   public void delete(String key) throws IOException {
     Path file = root.resolve(key);
     if (!Files.deleteIfExists(file)) {
-      isInitialized(); // fails if the file may only be out of reach
+      isInitialized(); // throws if the archive may just be unmounted
       return;
     }
     synchronized (directories) {
@@ -204,13 +205,13 @@ final class DirectoryStore implements ObjectStore {
     String name = path.getFileName().toString();
     long modified = attributes.lastModifiedTime().toMillis();
     if (name.startsWith(TEMPORARY)) {
-      // If a clock is wrong, an upload fails and is retried.
+      // A wrong clock is harmless here: at worst, an active upload fails and is retried.
       if (System.currentTimeMillis() - modified > ABANDONED_AFTER.toMillis()) {
         Files.deleteIfExists(path);
       }
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
       if (FileStatus.isDirectory(
-          path, LinkOption.NOFOLLOW_LINKS)) { // what is listed may be deleted
+          path, LinkOption.NOFOLLOW_LINKS)) { // no symlinks: listed objects may get deleted
         collect(path, null, objects, objectsMax);
       }
     } else if (ObjectArchive.isKey(name)) {
@@ -224,7 +225,7 @@ final class DirectoryStore implements ObjectStore {
     }
   }
 
-  /** Returns false if the archive has never been used, and fails if it is out of reach. */
+  /** Returns false if the archive has never been used, and throws if it seems to be unmounted. */
   private boolean isInitialized() throws IOException {
     if (!FileStatus.isDirectory(root)) {
       throw new IOException("the directory does not exist; mount or create it");

@@ -236,7 +236,7 @@ public final class ObjectArchive implements SegmentArchive {
     try {
       bundle.load(
           event -> {
-            // A former leader may have written more, which was never acknowledged.
+            // Ignore batches past the segment's end: a former leader's unacknowledged writes.
             MessageBatch batch = ((MessagesAppended) event).batch();
             found.addAndGet(batch.baseOffset() < segment.endOffset() ? batch.count() : 0);
             Workers.progress();
@@ -278,7 +278,7 @@ public final class ObjectArchive implements SegmentArchive {
 
   static Done verify(RangeReader.Shared shared, String key, long bytes, String persistenceId)
       throws IOException {
-    shared.indexes().forget(key); // the cache proves nothing about the object
+    shared.indexes().forget(key); // verify the stored object, not a cached index
     try (var ranges = new RangeReader(shared, key, bytes)) {
       LogBundleReader.verify(ranges, persistenceId);
       return Done.getInstance();
@@ -439,7 +439,7 @@ public final class ObjectArchive implements SegmentArchive {
     private final String key;
     private final long bytes;
     private ByteBuffer range = ByteBuffer.allocate(0);
-    private long position; // of the next range
+    private long position; // where the next range starts
 
     Download(ObjectStore store, String key, long bytes) {
       this.store = store;

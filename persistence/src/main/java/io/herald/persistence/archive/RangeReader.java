@@ -11,17 +11,20 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Reads one object with ranged requests. A range that is needed now is small, and the caller's
- * reservation for the stream covers it. Read-ahead is charged to a budget, and it never exceeds
- * what has been read so far, so reading a single event downloads little.
+ * Reads one object with ranged requests. A range that is fetched on demand is small, so the memory
+ * that the caller reserved for the stream covers it. Read-ahead is charged to a budget, and never
+ * exceeds the amount read so far, so reading a single event downloads little.
  *
  * <p>One thread reads at a time. Any thread may close the reader, which does not block.
  */
 final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
-  /** Usually contains the table of parts, the last part and the index of the one before. */
+  /**
+   * The size of the object's tail, which is fetched in one request. It usually contains the table
+   * of parts, the last part, and the index of the second-to-last part.
+   */
   private static final int TAIL_BYTES = 48 << 10;
 
-  /** A sequential read skips the headers of frames. */
+  /** The largest forward skip that still counts as sequential, because reads skip frame headers. */
   private static final int GAP_BYTES_MAX = 4 << 10;
 
   private static final int FIRST_BYTES = 64 << 10;

@@ -95,7 +95,10 @@ final class S3Store implements ObjectStore {
     return client;
   }
 
-  /** Other vendors need a region only for the signature, and most accept any. */
+  /**
+   * The region for a custom endpoint, us-east-1 by default. Vendors other than Amazon need a region
+   * only for the request signature, and most accept any.
+   */
   private static Region region() {
     return new AwsRegionProviderChain(
             new SystemSettingsRegionProvider(),
@@ -267,7 +270,7 @@ final class S3Store implements ObjectStore {
         : new IOException(message, error);
   }
 
-  /** The SDK wraps both network errors and failures to read the content. */
+  /** Unwraps an SDK exception, which can wrap a network error or a failure to read the content. */
   private static IOException translateCause(RuntimeException error) {
     for (Throwable cause = error; cause != null; cause = cause.getCause()) {
       if (cause instanceof ArchiveException local) {
@@ -294,8 +297,8 @@ final class S3Store implements ObjectStore {
   }
 
   /**
-   * Charges request bodies as they are sent. Charging the content would halve the rate whenever the
-   * SDK reads it twice, first for the signature.
+   * Applies the upload rate limit to request bodies as they are sent. Throttling the content stream
+   * instead would halve the rate whenever the SDK reads it twice, to sign it and to send it.
    */
   private record Throttled(SdkHttpClient http) implements SdkHttpClient {
     @Override

@@ -25,7 +25,7 @@ public interface SegmentArchive {
    */
   record Uploaded(long bytes) {}
 
-  /** What cannot be read from an object, and how many messages can. */
+  /** The part of an object that cannot be read, and the number of messages that are intact. */
   record Damage(ArchivedCopy.Loss loss, long intactMessages) {}
 
   /** An object in a listing. */
@@ -49,10 +49,10 @@ public interface SegmentArchive {
    * The result of a {@link #probe}.
    *
    * @param archiveId a random number that is stored in the archive; 0 if it cannot be read
-   * @param proof names an object that this process has written and has just read, for {@link
-   *     #verifyProof} on other nodes; empty if there is none
+   * @param proof identifies an object that this process has written and has just read back. Other
+   *     nodes pass it to {@link #verifyProof}. Empty if there is no such object
    * @param failed the kinds of request that failed
-   * @param problem what failed and why, including any missing permissions; empty if nothing did
+   * @param problem what failed and why, including any missing permissions; empty if nothing failed
    */
   record Access(int archiveId, String proof, Set<Permission> failed, String problem) {
     public boolean canRead() {
@@ -65,19 +65,25 @@ public interface SegmentArchive {
     }
   }
 
-  /** The value of {@code --archive}, for messages. */
+  /** The value of {@code --archive}, for log and error messages. */
   String location();
 
-  /** The data directory's ID, which changes if a {@link #probe} finds that it is a copy. */
+  /**
+   * The data directory's ID. It changes if a {@link #probe} finds that the directory is a copy of
+   * another one.
+   */
   String directoryId();
 
   /**
-   * Completes once a probe has shown that the {@link #directoryId} is not another directory's.
-   * Nothing may be deleted before. Has no timeout, and never fails.
+   * Completes once a probe has shown that no other data directory uses the same {@link
+   * #directoryId}. No object may be deleted until then. Has no timeout, and never fails.
    */
   CompletionStage<Done> whenConfirmed();
 
-  /** Tries each kind of request, and gives an archive without an ID a new one. Never fails. */
+  /**
+   * Tests access by trying each kind of request, and assigns the archive an ID if it has none.
+   * Never fails.
+   */
   CompletionStage<Access> probe();
 
   /**
@@ -88,7 +94,10 @@ public interface SegmentArchive {
    */
   CompletionStage<Done> verifyProof(String proof);
 
-  /** Describes the hang if a request has been waiting for a response for several seconds. */
+  /**
+   * An exception that describes the stall if a request has had no response for several seconds;
+   * otherwise empty.
+   */
   Optional<ArchiveException> stall();
 
   /** Downloads an object and verifies that all events of the log can be read from it. */
@@ -100,7 +109,10 @@ public interface SegmentArchive {
    */
   CompletionStage<Damage> findDamage(String key, Segment segment, String persistenceId);
 
-  /** Verifies that the local replica of a segment could be uploaded; fails with {@code LOCAL}. */
+  /**
+   * Verifies that the local replica of a segment could be uploaded, and fails with {@code LOCAL} if
+   * not.
+   */
   CompletionStage<Done> verifyLocal(String persistenceId, Segment segment);
 
   /** Copies an object of this size to a new key. */

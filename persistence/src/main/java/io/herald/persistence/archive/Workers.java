@@ -18,9 +18,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Threads for blocking calls to an object store. A running call fails when it has made no {@link
- * #progress} for the timeout, so a large upload may take any time while it advances. A queued call
- * fails when no running call has.
+ * Threads for blocking calls to an object store. A running call fails if it reports no {@link
+ * #progress} within the timeout, so a large upload may take arbitrarily long as long as it
+ * advances. A queued call fails if none of the running calls makes progress within the timeout.
  *
  * <p>A thread is never interrupted, because that would close the file that it is reading, which the
  * store may share.
@@ -28,11 +28,17 @@ import java.util.function.LongUnaryOperator;
 final class Workers {
   private static final ThreadLocal<Call<?>> CURRENT = new ThreadLocal<>();
 
-  /** Closing a connection can block, so the timer does not do it. */
+  /**
+   * Aborts calls that have timed out. Closing a connection can block, so it must not run on the
+   * timer thread.
+   */
   private static final NodeRuntime.Local<Executor> ABORTS =
       new NodeRuntime.Local<>(() -> NodeRuntime.current().pool("herald-archive-abort", 4));
 
-  /** How often a paused call reports progress, and so notices that it has been canceled. */
+  /**
+   * How often a throttled call reports progress while it pauses, which also lets it notice
+   * cancellation.
+   */
   private static final long PAUSE_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final ExecutorService pool;
@@ -46,7 +52,10 @@ final class Workers {
     this(name, threads, timeout, bytes -> 0);
   }
 
-  /** Creates threads that pause in {@link #throttle}, for a time that depends on the bytes. */
+  /**
+   * Creates rate-limited workers; {@code pauseNanos} maps a byte count to the pause in {@link
+   * #throttle}.
+   */
   Workers(String name, int threads, Duration timeout, LongUnaryOperator pauseNanos) {
     this.pauseNanos = pauseNanos;
     this.timeout = timeout;
@@ -100,8 +109,8 @@ final class Workers {
   }
 
   /**
-   * Charges bytes that this thread's call writes to the store, and pauses if its threads have a
-   * rate limit. The pause counts as progress.
+   * Counts bytes that this thread's call writes to the object store, and pauses if the pool's rate
+   * limit requires it. The pause counts as progress.
    *
    * @throws IOException if the call has timed out or been canceled
    */
@@ -196,13 +205,13 @@ final class Workers {
     }
 
     void finish(Future<?> queued) {
-      running.remove(this); // its thread may stay blocked forever
+      running.remove(this); // the call's thread may stay blocked forever
       Future<?> scheduled = check;
       if (scheduled != null) {
         scheduled.cancel(false);
       }
       if (!isStarted) {
-        queued.cancel(false); // releases the work
+        queued.cancel(false); // lets the queued work be garbage collected
       }
     }
   }

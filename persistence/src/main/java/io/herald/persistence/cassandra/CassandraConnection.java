@@ -29,14 +29,14 @@ import org.slf4j.LoggerFactory;
  * messages.
  */
 public final class CassandraConnection implements AutoCloseable {
-  /** The driver writes PT1M for a minute. */
+  /** Matches the ISO 8601 durations in the driver's error messages, such as PT1M for one minute. */
   private static final Pattern JAVA_DURATION = Pattern.compile("\\bPT[0-9][0-9HMS.]*");
 
   private static final Logger LOG = LoggerFactory.getLogger(CassandraConnection.class);
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(10);
 
-  /** The profile of herald-cassandra.conf for this connection. */
+  /** The driver execution profile in herald-cassandra.conf that this connection uses. */
   static final String PROFILE = "herald";
 
   private final CassandraContact contact;

@@ -22,7 +22,7 @@ public final class CassandraLeaseTable implements LeaseTable {
   private static final String RENEWALS = "renewals";
   private static final String EPOCH = "epoch";
 
-  /** The key of the leases. */
+  /** The key of the row that stores the shard map, which contains all leases. */
   private static final String SHARD_MAP = "shards";
 
   private static final String SETTINGS = "settings";
@@ -60,7 +60,10 @@ public final class CassandraLeaseTable implements LeaseTable {
                     : new Renewal(false, renewals(result).orElse(-1)));
   }
 
-  /** There is one row for each running node, and a few for killed ones. */
+  /**
+   * Reads all sessions. The table is small: one row for each running node, and a few left by killed
+   * nodes.
+   */
   @Override
   public CompletionStage<Map<String, Long>> sessions() {
     return execute("SELECT session, renewals FROM " + sessions)
@@ -117,7 +120,7 @@ public final class CassandraLeaseTable implements LeaseTable {
         .thenApply(AsyncResultSet::wasApplied);
   }
 
-  /** The settings that the nodes have agreed on, without any node's own. Blocks. */
+  /** The settings that the nodes have agreed on, excluding per-node values. Blocks. */
   public DataSettings settings() throws IOException {
     return settingsIn(settingsRow());
   }
@@ -132,7 +135,7 @@ public final class CassandraLeaseTable implements LeaseTable {
             "INSERT INTO " + ownerships + " (key, epoch, owner) VALUES (?, 0, ?) USING TIMESTAMP ?",
             SETTINGS,
             new String(Json.write(shared), UTF_8),
-            row.map(found -> found.getLong("written")).orElse(0L) + 1); // clocks may differ
+            row.map(found -> found.getLong("written")).orElse(0L) + 1); // node clocks may differ
   }
 
   private Optional<Row> settingsRow() {
@@ -151,8 +154,8 @@ public final class CassandraLeaseTable implements LeaseTable {
   }
 
   /**
-   * A transaction that was not applied returns the current values; empty if there is no row or
-   * value.
+   * The renewal count in a result; empty if there is no row or no value. A lightweight transaction
+   * that was not applied also returns the current count.
    */
   private static OptionalLong renewals(AsyncResultSet result) {
     Row row = result.one();

@@ -134,7 +134,7 @@ public final class CassandraSchema {
       throw new CassandraException(
           "cannot apply the schema: " + CassandraConnection.reason(failure), failure);
     } finally {
-      connection.session().setSchemaMetadataEnabled(null); // as configured
+      connection.session().setSchemaMetadataEnabled(null); // restores the configured value
     }
   }
 
@@ -259,7 +259,10 @@ public final class CassandraSchema {
     }
   }
 
-  /** Statements end with a semicolon, and comments are on separate lines. */
+  /**
+   * Splits a CQL script into statements. Each must end with a semicolon, and comments must be on
+   * separate lines.
+   */
   private static List<String> statements(String cql) {
     String code = String.join("\n", cql.lines().filter(line -> !line.startsWith("--")).toList());
     return Arrays.stream(code.split(";")).map(String::strip).filter(s -> !s.isEmpty()).toList();

@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class WriteTime implements TimestampGenerator {
   private final AtomicLong last = new AtomicLong();
 
-  /** Called by the driver, which finds this class in herald-cassandra.conf. */
+  /** Called by the driver through reflection; herald-cassandra.conf names this class. */
   public WriteTime(DriverContext unused) {}
 
   @Override

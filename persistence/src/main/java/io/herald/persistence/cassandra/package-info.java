@@ -1,5 +1,5 @@
 /**
  * The Cassandra store: connection, startup checks, schema, and the configuration of
- * akka-persistence-cassandra. For the ownership rules, see {@code cluster.lease}.
+ * akka-persistence-cassandra. For the leadership rules, see {@code cluster.lease}.
  */
 package io.herald.persistence.cassandra;

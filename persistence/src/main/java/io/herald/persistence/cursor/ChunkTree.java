@@ -1,7 +1,7 @@
 package io.herald.persistence.cursor;
 
 /**
- * An immutable sequence of entries, sorted by offset and held in small chunks at the leaves of a
+ * An immutable sequence of entries, sorted by offset and stored in small chunks at the leaves of a
  * balanced (AVL) tree. A change copies only the chunks that it touches and their paths to the root,
  * and shares the rest with the previous version.
  *
@@ -10,7 +10,10 @@ package io.herald.persistence.cursor;
  * @param <C> the type of the chunks
  */
 abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
-  /** Maximum number of entries per chunk: cheap to copy, yet much larger than a branch. */
+  /**
+   * Maximum number of entries per chunk: few enough to copy cheaply, and enough to make the
+   * overhead of branches small.
+   */
   static final int CHUNK_MAX = 128;
 
   /** The number of entries. */
@@ -37,10 +40,11 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
   }
 
   /**
-   * Describes a change. Each part of the tree is responsible for the offsets {@code [low, high)}.
+   * A change to a tree. Each subtree is passed with the offset range {@code [low, high)} that it is
+   * responsible for.
    */
   interface Edit<C extends Chunk<C>> {
-    /** Whether the change may affect this part. */
+    /** Whether the change may affect this subtree. */
     boolean touches(ChunkTree<C> part, long low, long high);
 
     /** The entries in {@code [low, high)} after the change. */
@@ -68,7 +72,10 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     /** The entries, or parts of entries, in {@code [low, high)}. */
     abstract ChunkTree<C> slice(long low, long high);
 
-    /** Whether the last entry and the first entry of the next chunk must become one. */
+    /**
+     * Whether this chunk's last entry and the next chunk's first entry must be merged into one
+     * entry.
+     */
     abstract boolean continuesIn(C next);
 
     /** These entries, followed by those of the next chunk. */

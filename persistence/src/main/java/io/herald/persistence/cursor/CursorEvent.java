@@ -15,8 +15,8 @@ public sealed interface CursorEvent {
   }
 
   /**
-   * The channel starts at {@code startOffset}. The manifest has that too, so a log may begin
-   * without this event.
+   * The channel starts at {@code startOffset}. The manifest also stores the start offset, so a
+   * cursor's event log may begin without this event.
    *
    * @param replayedTo see {@link CursorState}
    * @param seekCount the initial {@link CursorState.Seeks#count}
@@ -37,19 +37,20 @@ public sealed interface CursorEvent {
    * @param ackFloor every offset below it is finished
    * @param finished offsets at or above the floor that were finished since the last flush
    * @param readTo the first offset never read
-   * @param pending new attempts, failures and due times; an entry with one attempt and nothing else
-   *     removes the stored one
+   * @param pending new attempts, failures and due times; an entry with one attempt, no failures and
+   *     no due time removes the stored entry
    * @param dead offsets that went to the dead-letter topic since the last flush; they also count as
    *     finished
    * @param expired offsets that were too old to be delivered; they also count as finished
    * @param dropped how many messages were dropped unfinished since the channel was created
    * @param skipped offsets of messages for other channels; they also count as finished
    * @param readFrom {@code readTo} of the previous flush
-   * @param counters their current values
+   * @param counters the current requeue and timeout counts
    * @param parked changes to the deferred messages parked in the log; see {@link CursorState}
    * @param number increases with each flush of an ordered channel; otherwise 0
-   * @param follows the number of an earlier flush. If that was lost, only the ack floor of this one
-   *     applies, because a key must not skip messages after it is rewound. 0 = none
+   * @param follows the number of an earlier flush that this flush depends on, or 0 if there is
+   *     none. If the earlier flush was lost, its messages are redelivered. Only this flush's ack
+   *     floor is applied then, so that later messages with the same keys are redelivered too
    */
   record CursorAdvanced(
       long ackFloor,

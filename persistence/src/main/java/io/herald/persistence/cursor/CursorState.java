@@ -15,23 +15,23 @@ import java.util.Objects;
 
 /**
  * The durable state of a channel on one partition. Immutable, so that a replay onto {@link
- * #startingAt} always gives the same result. The cost of applying a flush depends on its own
- * changes, not on the number of unfinished messages.
+ * #startingAt} always gives the same result. The cost of applying a flush depends on the size of
+ * the flush, not on the number of unfinished messages.
  *
  * @param ackFloor every offset below it is finished
  * @param acked finished offsets above {@code ackFloor}, including messages that were canceled
  *     before they were read, and parked ones
- * @param readTo the first offset never read at the last flush
+ * @param readTo the first offset that had never been read as of the last flush
  * @param pending attempts and due times of unfinished messages below {@code readTo}
  * @param retired messages that count as finished although no client finished them
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
  *     does not reflect delivery latency
- * @param counters for {@code /stats}
+ * @param counters the requeue and timeout counts for {@code /stats}
  * @param parked messages that were published as deferred and have been read, but are not tracked
  *     individually; sorted by offset. They are unfinished, but are included in {@code acked} to
  *     avoid fragmenting it
  * @param flushNumber the highest {@link CursorAdvanced#number} that was applied
- * @param seeks how often the channel was moved
+ * @param seeks the number of seeks on the channel, and the target of the latest seek
  */
 public record CursorState(
     long ackFloor,
@@ -46,11 +46,12 @@ public record CursorState(
     Seeks seeks) {
 
   /**
-   * The seeks of a channel, each of which may bring back finished messages.
+   * The seeks of a channel, each of which may cause finished messages to be delivered again.
    *
-   * @param count starts at the creation time if the channel replays retained messages, so that it
-   *     differs from that of a deleted channel with the same name
-   * @param lastOffset the target of the latest one
+   * @param count the number of seeks. If the channel replays retained messages, the count starts at
+   *     the channel's creation time, so that it differs from the count of a deleted channel with
+   *     the same name
+   * @param lastOffset the target offset of the latest seek
    */
   public record Seeks(long count, long lastOffset) {
     public static final Seeks NONE = new Seeks(0, 0);
@@ -62,15 +63,15 @@ public record CursorState(
   }
 
   /**
-   * The number of separate runs of unfinished messages that every store can hold. A snapshot must
-   * fit in a Raft entry of 8 MiB. A range takes two or three bytes, unless it has more than 16,383
-   * messages, and 3 MiB are reserved for attempts and due times.
+   * The maximum number of separate ranges of unfinished messages that fits in every kind of store.
+   * A snapshot must fit in a Raft entry of 8 MiB. A range takes two or three bytes, unless it has
+   * more than 16,383 messages, and 3 MiB are reserved for attempts and due times.
    */
   public static final int RANGES_MAX = 1_500_000;
 
   /**
-   * Maximum number of offsets to list after a lost flush. After a restore, the gap may span
-   * billions.
+   * Maximum number of offsets to track individually as never delivered after a lost flush. After a
+   * restore, the gap may span billions of offsets.
    */
   private static final int UNKNOWN_MAX = 100_000;
 
@@ -187,9 +188,10 @@ public record CursorState(
   }
 
   /**
-   * Handles a gap: a power failure lost earlier events, so the outcome of the messages they covered
-   * is unknown. Messages not known to be finished count as never delivered. If there are too many
-   * to list, only the event's ack floor is applied, and the channel reads them again.
+   * Applies a flush that follows a gap: a power failure lost earlier events, so the outcome of the
+   * messages they covered is unknown. Messages not known to be finished count as never delivered.
+   * If there are too many to track individually, only the event's ack floor is applied, and the
+   * channel reads them again.
    */
   private CursorState afterLoss(CursorAdvanced next) {
     long from = Math.max(readTo, next.ackFloor());
@@ -207,8 +209,8 @@ public record CursorState(
     DeferredSpan.Changes spans = event.parked();
     PendingMessages changes = event.pending();
     if (!spans.unfinished().isEmpty()) {
-      // The event that set their due times may be lost. Treat them as new so they are checked
-      // again.
+      // These messages are no longer parked, but the event that set their due times may have
+      // been lost. Treat them as never delivered, so that their due times are checked again.
       OffsetRanges read = spans.unfinished().within(0, readTo);
       OffsetRanges unparked = read.without(read.within(ackFloor, readTo).without(acked));
       changes = PendingMessages.neverDelivered(unparked).overriddenBy(changes);
@@ -251,8 +253,9 @@ public record CursorState(
   }
 
   /**
-   * The floor and readTo never decrease. A floor that reaches a finished range advances to the end
-   * of that range or to the first parked message.
+   * Builds the next state, in which the ack floor and readTo never decrease. A floor that reaches a
+   * finished range advances to the end of that range or to the first parked message, whichever is
+   * lower.
    */
   private CursorState settled(
       long newFloor,
@@ -348,7 +351,7 @@ public record CursorState(
   public static final class PendingMessages {
     public static final PendingMessages EMPTY = new PendingMessages(Entries.NONE);
 
-    /** The attempts of an unfinished message that is not listed. */
+    /** The attempt count of an unfinished message that has no entry. */
     public static final int DEFAULT_ATTEMPTS = 1;
 
     /**
@@ -363,7 +366,7 @@ public record CursorState(
         new Codec<>(PendingMessages::write, PendingMessages::read, EMPTY);
 
     private final ChunkTree<Entries> tree;
-    private Place<Entries> recent; // a cache; immutable, so threads may race for it
+    private Place<Entries> recent; // last lookup; the value is immutable, so races are harmless
 
     private PendingMessages(ChunkTree<Entries> tree) {
       this.tree = tree;
@@ -427,8 +430,8 @@ public record CursorState(
     }
 
     /**
-     * Deliveries so far, 0..65535; 0 if the publisher deferred it, it matched no consumer, or the
-     * count is unknown.
+     * The number of deliveries so far, 0..65535; 0 if the publisher deferred the message, the
+     * message matched no consumer, or the count is unknown.
      */
     public int attempts(int index) {
       Place<Entries> place = place(index);
@@ -529,7 +532,7 @@ public record CursorState(
     /** Collects entries in ascending offset order. */
     public static final class Builder {
       private ChunkTree<Entries> full = Entries.NONE;
-      private long[] offsets; // of the last chunk
+      private long[] offsets; // these arrays contain the chunk being filled
       private long[] dueMillis;
       private char[] attempts;
       private char[] failures;

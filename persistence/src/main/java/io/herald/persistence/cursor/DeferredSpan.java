@@ -39,7 +39,7 @@ public record DeferredSpan(
     return offset >= from && offset < to && !isBefore(offset, due) && !cancelled.contains(offset);
   }
 
-  /** Whether a message precedes the whole span, ordered by due time and then by offset. */
+  /** Whether the given message precedes the whole span, ordered by due time and then by offset. */
   public boolean isBefore(long offset, long due) {
     return due < dueMillis || (due == dueMillis && offset < dueOffset);
   }

@@ -9,11 +9,12 @@ import java.util.Objects;
 import java.util.SortedSet;
 
 /**
- * An immutable set of offsets, held as sorted, disjoint, non-adjacent ranges {@code [start, end)}.
+ * An immutable set of offsets, stored as sorted, disjoint, non-adjacent ranges {@code [start,
+ * end)}.
  *
  * <p>A set shares its unchanged parts with the set it was derived from ({@link ChunkTree}). Adding
  * or removing a few ranges, {@link #within} and {@link #contains} are therefore logarithmic in the
- * number of ranges. Reading the ranges in order takes constant time for each.
+ * number of ranges. Reading the ranges in order takes constant time per range.
  */
 public final class OffsetRanges {
   /** Approximate heap usage per range of a large set, regardless of the length of the range. */
@@ -21,12 +22,15 @@ public final class OffsetRanges {
 
   public static final OffsetRanges EMPTY = new OffsetRanges(Ranges.NONE);
 
-  /** {@code count { start - previous end (from 0) end - start }}. */
+  /**
+   * Encodes the number of ranges and then, for each range, its distance from the previous range's
+   * end (from 0 for the first) and its length.
+   */
   public static final Codec<OffsetRanges> CODEC =
       new Codec<>(OffsetRanges::write, OffsetRanges::read, EMPTY);
 
   private final ChunkTree<Ranges> tree;
-  private Place<Ranges> recent; // a cache; immutable, so threads may race for it
+  private Place<Ranges> recent; // last lookup; the value is immutable, so races are harmless
 
   private OffsetRanges(ChunkTree<Ranges> tree) {
     this.tree = tree;
@@ -92,7 +96,6 @@ public final class OffsetRanges {
     return tree.size == 0;
   }
 
-  /** The total number of offsets. */
   public long offsetCount() {
     return tree.offsetCount;
   }
@@ -195,7 +198,7 @@ public final class OffsetRanges {
    */
   public static final class Builder {
     private ChunkTree<Ranges> full = Ranges.NONE;
-    private long[] bounds; // of the last chunk
+    private long[] bounds; // start and end pairs of the chunk being filled
     private int length;
 
     public Builder(int rangesExpected) {
@@ -291,11 +294,11 @@ public final class OffsetRanges {
   private static final class Ranges extends ChunkTree.Chunk<Ranges> {
     static final Ranges NONE = new Ranges(0, 0, 0, new int[0], null);
 
-    /** Up to this many ranges are not worth converting to relative bounds. */
+    /** A chunk with at most this many ranges is not worth converting to relative bounds. */
     private static final int SMALL = 32;
 
-    private final int[] relative; // to the first start; null if there are few or they do not fit
-    private final long[] absolute; // null otherwise
+    private final int[] relative; // bounds minus the first start; null if too few or too large
+    private final long[] absolute; // used instead if relative is null; otherwise null
 
     private Ranges(long from, long to, long offsetCount, int[] relative, long[] absolute) {
       super((relative == null ? absolute.length : relative.length) / 2, from, to, offsetCount);

@@ -14,7 +14,10 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   /** Maximum number of stored ranges; beyond that, the older half is only counted. */
   public static final int RANGES_MAX = 1024;
 
-  /** The limit while an old message is unfinished, so that later offsets can still be added. */
+  /**
+   * The higher limit that applies while an old message is unfinished, so that offsets above that
+   * message can still be added exactly.
+   */
   static final int OPEN_RANGES_MAX = 8192;
 
   public static final OffsetTally EMPTY = new OffsetTally(0, 0, OffsetRanges.EMPTY);
@@ -24,7 +27,6 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
     this(foldedCount, foldedTo, recent, 0);
   }
 
-  /** How many offsets are in the set. */
   public long count() {
     return foldedCount + recent.offsetCount();
   }
@@ -39,8 +41,8 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   }
 
   /**
-   * Adds offsets. Offsets below {@code foldedTo} have already been counted and are ignored, unless
-   * they are still open.
+   * Adds offsets. Offsets below {@code foldedTo} have already been counted and are ignored, except
+   * for the {@code openCount} offsets just below it.
    *
    * @param floor no lower offset will be added later, so lower offsets can be reduced to a count
    */

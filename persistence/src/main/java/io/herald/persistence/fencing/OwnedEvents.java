@@ -10,11 +10,11 @@ import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Fences the events of a persistence ID whose owner can change, in a store that accepts writes from
- * any node. Events from a former owner, or from a write that was considered failed, can arrive
- * late, with sequence numbers that the new owner also uses. Each event therefore carries a {@link
- * WriterStamp}, and a replay consists of the newest writer's events plus the events it had read
- * when it started:
+ * Fences the events of a persistence ID whose leader can change, in a store that accepts writes
+ * from any node. Events from a former leader, or from a write that was considered failed, can
+ * arrive late, with sequence numbers that the new leader also uses. Each event therefore carries a
+ * {@link WriterStamp}, and a replay consists of the newest writer's events plus the events it had
+ * read when it started:
  *
  * <pre>
  * sequence number   5    6    7    8   ...  13   14
@@ -40,7 +40,7 @@ import java.util.function.LongSupplier;
  * @param <S> type of the state; immutable
  */
 public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
-  /** Minimum number of events in a writer's first write, including marks. */
+  /** Minimum number of events in a writer's first write, including the no-op padding. */
   static final int FIRST_WRITE = 8;
 
   private static final long UNSHARED = 0;
@@ -64,14 +64,17 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   }
 
   /**
-   * Sets the ownership under which events are written from now on. Without one, or if there is only
-   * ever one owner, events are neither stamped nor padded.
+   * Sets the ownership whose epoch is stamped on events from now on. If this is never called, or if
+   * the store itself fences former leaders, events are neither stamped nor padded.
    */
   public void ownedBy(Ownership ownership) {
     epoch = ownership.isFencedByStore() ? UNSHARED : ownership.epoch();
   }
 
-  /** The events to write: the given ones, followed by marks if this is the writer's first write. */
+  /**
+   * The events to write: the given ones, followed by no-op padding if this is the writer's first
+   * write.
+   */
   public List<Object> toWrite(List<? extends E> events) {
     List<Object> all = new ArrayList<>(events);
     if (epoch != UNSHARED && !hasWritten && !events.isEmpty()) {
@@ -148,11 +151,11 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
 
   /**
    * Identifies the writer of an event; later writers compare as greater. Stored with each event of
-   * a persistence ID whose owner can change, as {@code epoch.life}. Unstamped events were written
-   * while the store had a single owner, which may be before or after stamped events; they are never
-   * late.
+   * a persistence ID whose leader can change, as {@code epoch.life}. Unstamped events were written
+   * while only one node could write to the store, which may be before or after stamped events; they
+   * are never late.
    *
-   * @param epoch the owner's epoch; 0 if unstamped
+   * @param epoch the leader's epoch; 0 if unstamped
    * @param life increases with each recovery, even if the persistence ID was deleted and reused: a
    *     channel may be re-created at the same start offset
    */

@@ -52,7 +52,10 @@ final class BackgroundSync {
                 });
   }
 
-  /** One thread runs all rounds, so none is still syncing when a later one ends. */
+  /**
+   * Starts a round of fsyncs. All rounds run on one thread, so a round completes only after all
+   * earlier rounds.
+   */
   private CompletableFuture<Void> round() {
     try {
       return CompletableFuture.runAsync(this::syncWritten, thread);
@@ -86,7 +89,7 @@ final class BackgroundSync {
   }
 
   private void sync(LogFile file, EventLog log) {
-    // Remove it first, so that later writes are covered by the next round.
+    // Remove the file before the fsync, so that the next round covers concurrent writes.
     written.remove(file);
     try {
       log.sync(file);

@@ -30,7 +30,8 @@ public final class Backup extends InputStream {
   static final long MAGIC = 0x48455241_4C44424BL;
 
   /**
-   * Written in place of the size or of a chunk. The remaining bytes explain why the backup failed.
+   * Written in place of the total size or of a chunk if the backup fails. The remaining bytes are
+   * the error message.
    */
   static final long FAILED = -1;
 
@@ -58,7 +59,7 @@ public final class Backup extends InputStream {
 
   /** A part of the store, which may be on another node. */
   public interface Part extends AutoCloseable {
-    /** Adds the current files. */
+    /** Adds the files that belong to this step to the backup, in their current state. */
     void checkpoint(Step step) throws IOException;
 
     /** The total size of the added files. */
@@ -67,7 +68,7 @@ public final class Backup extends InputStream {
     /** The next page; empty at the end. */
     ByteBuffer page() throws IOException;
 
-    /** Idempotent. */
+    /** Releases the part's files. Idempotent. */
     @Override
     void close() throws IOException;
   }
@@ -110,7 +111,7 @@ public final class Backup extends InputStream {
     return count;
   }
 
-  /** Takes all checkpoints and returns the parts. After a failure, they are closed. */
+  /** Takes all checkpoints and returns the parts. On failure, closes all parts. */
   public static List<Part> checkpoint(List<Part> parts) throws IOException {
     try {
       for (Step step : Step.values()) {

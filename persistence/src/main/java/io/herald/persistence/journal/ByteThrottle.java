@@ -3,15 +3,18 @@ package io.herald.persistence.journal;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Limits the combined rate of several transfers, such as a node's catch-ups or its uploads. Each
- * one charges its bytes and then pauses. Thread-safe.
+ * Limits the combined rate of several transfers, such as a node's replica catch-ups or its uploads.
+ * Each transfer calls {@link #charge} and then pauses for the returned time. Thread-safe.
  */
 public final class ByteThrottle {
-  /** Unused time is credited up to this long, so that the transfer itself counts as a pause. */
+  /**
+   * Up to this much time without a charge is credited, so that the time spent transferring shortens
+   * the next pause.
+   */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private final double nanosPerByte;
-  private long paidNanos; // when the bytes so far are within the rate
+  private long paidNanos; // the time by which the rate permits all bytes charged so far
 
   /** Creates a throttle; the rate must be positive. */
   public ByteThrottle(long bytesPerSecond, long nowNanos) {
@@ -19,7 +22,10 @@ public final class ByteThrottle {
     this.paidNanos = nowNanos - BURST_NANOS;
   }
 
-  /** Returns the pause in nanoseconds, which is 0 if there are no bytes to charge. */
+  /**
+   * Records transferred bytes and returns how long to pause, in nanoseconds; 0 if there are no
+   * bytes.
+   */
   public synchronized long charge(long bytes, long nowNanos) {
     long debt =
         Math.max(-BURST_NANOS, paidNanos - nowNanos) + (long) Math.ceil(bytes * nanosPerByte);

@@ -42,8 +42,9 @@ public final class Checkpoint implements AutoCloseable {
   private static final String PREFIX = "backup-";
 
   /**
-   * Each checkpoint holds a page in memory. A backup of the replicated store uses one per Raft
-   * group, so this allows four backups of twelve replicas.
+   * Maximum number of concurrent checkpoints, each of which buffers a page in memory. A backup of
+   * the replicated store uses one checkpoint per Raft group, so this allows four backups of twelve
+   * replicas.
    */
   static final int RUNNING_MAX = 48;
 
@@ -55,7 +56,7 @@ public final class Checkpoint implements AutoCloseable {
   private final Map<String, List<Part>> byId = new LinkedHashMap<>();
   private final Queue<Part> unread = new ArrayDeque<>();
   private long linkCount;
-  private Storage.File reading; // the first unread file; null until it is opened
+  private Storage.File reading; // the head of unread; null until that file is opened
   private long position;
 
   /** A prefix of a file. */
@@ -88,7 +89,7 @@ public final class Checkpoint implements AutoCloseable {
         log.withDeletionLock(
             () -> {
               addSnapshots(persistenceId, parts);
-              EventLog.View view = log.view(); // after the snapshots, which must not be ahead of it
+              EventLog.View view = log.view(); // taken last, so no snapshot is newer
               log.writeBack();
               for (LogFile file : view.files()) {
                 boolean isGrowing = view.isLast(file) && !file.isCompressed();
@@ -107,8 +108,9 @@ public final class Checkpoint implements AutoCloseable {
   }
 
   /**
-   * Adds the markers of a log's missing files, or else a restored node would take the log for
-   * complete and skip their messages. Also adds those files that have been put back.
+   * Adds the markers of a log's missing files. Without them, a restored node would consider the log
+   * complete and skip the missing messages. Also adds any of those files that have since been put
+   * back.
    */
   private void addMissing(EventLog log, EventLog.View view, Path directory, List<Part> parts)
       throws IOException {
@@ -191,7 +193,7 @@ public final class Checkpoint implements AutoCloseable {
       if (position == part.bytes()) {
         unread.remove();
         closeFile();
-        Files.deleteIfExists(part.link()); // see endAll
+        Files.deleteIfExists(part.link()); // endAll may have deleted it already
       }
     }
     return page.flip();
@@ -199,7 +201,7 @@ public final class Checkpoint implements AutoCloseable {
 
   private void read(Part part, ByteBuffer target) throws IOException {
     if (reading == null) {
-      part.beforeCopy().run(); // not in add, which is repeated if the log changes meanwhile
+      part.beforeCopy().run(); // not done in add(), which is repeated if the log changes
       if (!FileStatus.exists(part.link())) {
         throw new IOException("the disk is too full to retain deleted messages for a backup");
       }

@@ -63,7 +63,7 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
     return known == null ? 0 : known;
   }
 
-  /** Sets the lowest valid end of a log, for its first recovery. */
+  /** Records a sequence number that the log must reach when it is first recovered. */
   void expect(String persistenceId, long sequenceNr) {
     highest.merge(persistenceId, sequenceNr, Math::max);
   }

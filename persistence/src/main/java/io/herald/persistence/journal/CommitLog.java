@@ -34,7 +34,7 @@ import java.util.concurrent.locks.ReentrantLock;
 final class CommitLog {
   static final String SUFFIX = ".commit";
 
-  /** The size of a file header and of a group header. Both end with a checksum. */
+  /** The size of both a file header and a group header. Each ends with a checksum. */
   private static final int HEADER_BYTES = 28;
 
   private static final int CHECKED_BYTES = 24;
@@ -53,7 +53,7 @@ final class CommitLog {
 
   private final ReentrantLock offering = new ReentrantLock();
   private volatile boolean offersEnded;
-  private volatile CommitFile active; // null: the next append creates a file
+  private volatile CommitFile active; // if null, the next append creates a file
   private CompletableFuture<CommitFile> flushing = CompletableFuture.completedFuture(null);
   private volatile boolean flushFails;
   private volatile boolean closing;
@@ -296,7 +296,10 @@ final class CommitLog {
     broken = false;
   }
 
-  /** The first step of a shutdown: a commit may be waiting for a flush that keeps failing. */
+  /**
+   * Stops retrying failed flushes. This is the first step of a shutdown, because a commit may be
+   * waiting for a flush that keeps failing.
+   */
   void stopRetrying() {
     closing = true;
   }
@@ -490,7 +493,7 @@ final class CommitLog {
     private static final int PLACE_BYTES = 24;
     private static final int MAGIC = 0x48475250;
 
-    /** A batch in a group, as read back from the layout above. */
+    /** A batch as read back from a group's body. */
     record Entry(
         String name, long firstSequenceNr, int incarnation, long position, ByteBuffer records) {
 
@@ -533,7 +536,7 @@ final class CommitLog {
       return bytes;
     }
 
-    /** Its size in the file. */
+    /** The group's size in the file, including its header and checksum. */
     long bytes() {
       return HEADER_BYTES + bodyBytes() + CHECKSUM_BYTES;
     }
@@ -605,8 +608,9 @@ final class CommitLog {
     }
 
     /**
-     * Whether a later group follows the point where {@link #next} has returned null, so that damage
-     * has ended the reading. A cleared file has only stale groups.
+     * Whether a later group exists beyond the point where {@link #next} returned null, which means
+     * that reading stopped at damage and not at the end. False for a cleared file, which has only
+     * stale groups.
      */
     boolean hasUnreachableGroups() throws IOException {
       var header = ByteBuffer.allocate(HEADER_BYTES);

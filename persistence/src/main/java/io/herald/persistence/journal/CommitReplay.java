@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
 /**
  * After a crash, replays the batches in the {@link CommitLog} into the log files before any log is
  * recovered. Also restores a file that lost data in a failed fsync. Rewriting a batch at the same
- * position is idempotent, so a crash during replay is safe. If a log file is missing or has been
- * replaced, it was deleted, and its batches are dropped.
+ * position is idempotent, so a crash during replay is safe. A log file that is missing or has been
+ * replaced is assumed to have been deleted, and its batches are dropped.
  */
 final class CommitReplay {
   private static final Logger LOG = LoggerFactory.getLogger(CommitReplay.class);
@@ -33,8 +33,8 @@ final class CommitReplay {
   private final int openFilesMax;
   private final Map<Path, Storage.File> targets = new HashMap<>();
   private final Set<Path> skipped = new HashSet<>();
-  private final Set<Path> damaged = new HashSet<>(); // commit files
-  private Path only; // null means all log files
+  private final Set<Path> damaged = new HashSet<>(); // commit files with unreadable groups
+  private Path only; // the only log file to restore; null to restore all
   private long end = Long.MAX_VALUE;
   private long batches;
   private long bytes;
@@ -63,7 +63,10 @@ final class CommitReplay {
     }
   }
 
-  /** Renames the file, because a later replay could overwrite newer events. */
+  /**
+   * Keeps a damaged commit file under a new name, because replaying it again could overwrite newer
+   * events.
+   */
   private static void keep(Path path) throws IOException {
     String name = path.getFileName() + "." + NodeClock.millis() + ".damaged";
     Path kept = Files.move(path, path.resolveSibling(name));

@@ -97,7 +97,7 @@ interface CommitStage extends AutoCloseable {
         commit.confirmed().complete(Done.getInstance());
       } catch (IOException e) {
         monitor.failed("write to " + log.directory(), e);
-        log.noteDamage(e); // before the next batch arrives
+        log.noteDamage(e); // must happen before the next batch arrives
         commit.fail(e);
       } catch (Throwable e) { // including OutOfMemoryError, because a caller is waiting
         commit.fail(e);
@@ -233,8 +233,8 @@ interface CommitStage extends AutoCloseable {
                   part.marks.stream().map(EventLog.Mark::file).distinct().toList()) {
                 log.force(file);
               }
-              // The failed fsync may have lost these batches, and the commit log cannot restore
-              // them.
+              // A concurrent fsync that failed may have lost these batches, and the commit log
+              // has no copy of them.
               if (log.failedFsyncs() != failedBefore) {
                 throw new IOException("another fsync of the same log has just failed");
               }
@@ -254,7 +254,7 @@ interface CommitStage extends AutoCloseable {
     /** Batches of a group that become durable together. */
     private final class Part {
       private final List<Commit> commits = new ArrayList<>();
-      private final List<EventLog.Mark> marks = new ArrayList<>(); // the end of each commit
+      private final List<EventLog.Mark> marks = new ArrayList<>(); // log end after each commit
 
       void add(Commit commit, EventLog.Mark mark) {
         commits.add(commit);

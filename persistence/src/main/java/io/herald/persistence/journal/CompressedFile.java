@@ -27,7 +27,7 @@ final class CompressedFile implements Storage.File {
   private final Summary summary;
   private volatile boolean hasDamagedCopy;
 
-  // Thousands of files stay open after their last use.
+  // A soft reference, because thousands of files stay open after their last use.
   private volatile SoftReference<List<Frame>> index = new SoftReference<>(null);
 
   private CompressedFile(Storage.File stored, Summary summary, boolean hasDamagedCopy) {
@@ -47,7 +47,7 @@ final class CompressedFile implements Storage.File {
       return Optional.of(new CompressedFile(stored, first, false));
     }
     if (LogFile.incarnationOf(stored).isPresent()) {
-      return Optional.empty(); // it may end with a message that looks like a summary
+      return Optional.empty(); // uncompressed; its last message could resemble a summary
     }
     long bytes = stored.bytes();
     Summary last = bytes < Summary.BYTES ? null : Summary.read(stored, bytes - Summary.BYTES);
@@ -56,7 +56,10 @@ final class CompressedFile implements Storage.File {
         : Optional.of(new CompressedFile(stored, last, true));
   }
 
-  /** The original bytes of a log file, whether it is compressed or not. Closes it on failure. */
+  /**
+   * A view of a log file's original bytes, whether the file is compressed or not. Closes the file
+   * on failure.
+   */
   static Storage.File original(Storage.File stored) throws IOException {
     try {
       Optional<CompressedFile> compressed = open(stored);
@@ -71,7 +74,10 @@ final class CompressedFile implements Storage.File {
     return summary;
   }
 
-  /** Whether a damaged summary or index has been found so far. No events are lost by that. */
+  /**
+   * Whether a damaged copy of the summary or index has been found so far. Such damage loses no
+   * events.
+   */
   boolean hasDamagedCopy() {
     return hasDamagedCopy;
   }
@@ -208,7 +214,7 @@ final class CompressedFile implements Storage.File {
     return frames;
   }
 
-  /** The size of the original. */
+  /** The uncompressed size. */
   @Override
   public long bytes() {
     return summary.bytes();
@@ -221,7 +227,7 @@ final class CompressedFile implements Storage.File {
 
   @Override
   public void truncate(long bytes) throws IOException {
-    if (bytes < bytes()) { // rolling back a write to the next file truncates this one at its end
+    if (bytes < bytes()) { // a rollback may truncate to the current size, which is a no-op
       throw new IOException("a compressed log file cannot be truncated");
     }
   }
@@ -342,19 +348,21 @@ final class CompressedFile implements Storage.File {
     }
   }
 
-  /** The checksum of a structure whose last four bytes hold that checksum. */
+  /**
+   * Computes the checksum of a structure, excluding its last four bytes, which store the checksum.
+   */
   private static int checksum(ByteBuffer source, int start, int bytes) {
     return LogRecord.crc32c(source.slice(start, bytes - Integer.BYTES));
   }
 
-  /** The frame that a thread has decompressed last. */
+  /** Per-thread buffers, which cache the frame that the thread decompressed last. */
   private static final class Buffers {
     private final ByteBuffer compressed = ByteBuffer.allocateDirect(FrameCodec.STORED_BYTES_MAX);
     private final ByteBuffer plain = ByteBuffer.allocateDirect(FrameCodec.PLAIN_BYTES_MAX);
     private Frame loaded;
 
     /** Returns null if the frame is damaged. */
-    // By identity, because an equal header in another file may describe other content.
+    // Frames are compared by identity: an equal header in another file may have other content.
     @SuppressWarnings("ReferenceEquality")
     ByteBuffer load(Storage.File file, Frame frame) throws IOException {
       if (loaded != frame) {

@@ -28,12 +28,12 @@ final class CompressedFileWriter {
       PER_THREAD.get().slice(plain.capacity(), Frame.BYTES + FrameCodec.STORED_BYTES_MAX);
   private final List<Frame> frames = new ArrayList<>();
   private final CRC32C body = new CRC32C();
-  private long position; // in the original, of the first byte in plain
+  private long position; // the position in the original file of the first byte in plain
   private long storedBytes = Summary.BYTES; // where the next frame starts
-  private LogRecord.Header record; // the last one that has started; null before the first
+  private LogRecord.Header record; // the most recently started record; null before the first
   private int bodyLeft;
   private LogFile.SparseIndex.Entry lastWrite;
-  private LogFile.SparseIndex.Entry firstWrite; // in the current frame; null if none starts there
+  private LogFile.SparseIndex.Entry firstWrite; // first to start in this frame, or null
 
   /** Thrown if the original has a damaged record or ends inside an atomic write. */
   static final class DamagedException extends IOException {
@@ -87,7 +87,8 @@ final class CompressedFileWriter {
 
   /**
    * Supplies the compressed file in pieces, then null, without using disk space. A piece is valid
-   * until the next one is requested, and the thread must not compress anything else until the end.
+   * until the next one is requested. The pieces use thread-local buffers, so the thread must not
+   * compress anything else until the last piece has been read.
    *
    * @param summary the result of {@link #measure}, with which the file starts
    */
@@ -172,7 +173,7 @@ final class CompressedFileWriter {
     return frame;
   }
 
-  /** Call after the last frame. */
+  /** The summary of the file. Call this after the last frame has been produced. */
   private Summary summary(long firstSequenceNr) throws DamagedException {
     if (record == null || bodyLeft > 0 || record.remaining() > 0) {
       throw new DamagedException(position);
@@ -202,8 +203,7 @@ final class CompressedFileWriter {
   /** Checks the records at the start of the buffer and returns the size of the next frame. */
   private int cut() throws DamagedException {
     firstWrite = null;
-    int bytesMin =
-        bodyLeft > 0 ? 0 : FRAME_BYTES_MIN; // a large record shares no frame with the next
+    int bytesMin = bodyLeft > 0 ? 0 : FRAME_BYTES_MIN; // end the frame where a large record ends
     int at = position == 0 ? LogFile.HEADER_BYTES : 0;
     do {
       if (bodyLeft == 0) {

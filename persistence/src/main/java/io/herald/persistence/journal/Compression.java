@@ -30,11 +30,12 @@ public interface Compression {
    * Totals since the node started.
    *
    * @param files the number of log files that were compressed
-   * @param originalBytes their size before
-   * @param compressedBytes their size after
+   * @param originalBytes their size before compression
+   * @param compressedBytes their size after compression
    * @param incompressibleFiles the number of files that were found not to be worth compressing
    * @param failures the number of failed attempts, which are retried
-   * @param pendingBytes the current size of the files that are waiting; not a total
+   * @param pendingBytes the current size of the files that are waiting to be compressed; a gauge,
+   *     not a total
    */
   record Counters(
       long files,
@@ -58,7 +59,10 @@ public interface Compression {
     return isPending();
   }
 
-  /** Skips the delay of the segments that have been sealed so far. */
+  /**
+   * Makes the segments that have been sealed so far eligible for compression now, without the usual
+   * delay.
+   */
   void hurry();
 
   Counters counters();

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 public final class Compressor implements Compression {
   private static final Logger LOG = LoggerFactory.getLogger(Compressor.class);
 
-  /** After a failure, the thread rests this many times as long as the attempt took. */
+  /** After a failure, the thread backs off for this multiple of the failed attempt's duration. */
   private static final int REST_FACTOR = 10;
 
   private static final long REST_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
@@ -49,13 +49,22 @@ public final class Compressor implements Compression {
   private static final long YIELD_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
   private static final int FREE_BYTES_PER_WAITING_BYTE = 10;
 
-  /** The most logs to compress at once: one for each of the event loops that fill them. */
+  /**
+   * Maximum number of logs to compress concurrently: one per event loop, because each loop fills
+   * logs.
+   */
   private static final int PARALLELISM =
       Math.max(1, Math.min(8, Runtime.getRuntime().availableProcessors() / 2));
 
-  /** Decides which logs to compress. Unless noted, it is called on one thread and may block. */
+  /**
+   * Decides which logs to compress. Unless noted otherwise, its methods are called on a single
+   * thread and may block.
+   */
   public interface Policy {
-    /** Whether this policy reads the log's events. Called for each write, on any thread. */
+    /**
+     * Whether this policy reads this log's events to learn which logs are sealed. Called for each
+     * write, on any thread.
+     */
     boolean reads(String persistenceId);
 
     /**
@@ -66,7 +75,10 @@ public final class Compressor implements Compression {
      */
     List<String> changed(String persistenceId) throws IOException;
 
-    /** Whether a sealed log may be compressed. Calls may overlap, but not with {@link #changed}. */
+    /**
+     * Whether a sealed log may be compressed. May be called concurrently, but never concurrently
+     * with {@link #changed}.
+     */
     boolean isEnabled(String persistenceId);
   }
 
@@ -81,7 +93,7 @@ public final class Compressor implements Compression {
   private volatile Policy policy; // null until started
   private volatile boolean isClosed;
 
-  // Guarded by this.
+  // The remaining fields are guarded by this object's monitor.
   private final Set<String> changed = new LinkedHashSet<>();
   private final Map<String, Job> queue = new LinkedHashMap<>();
   private ExecutorService thread; // null until started
@@ -102,9 +114,10 @@ public final class Compressor implements Compression {
   }
 
   /**
-   * Starts the thread. In a replicated store, call this after {@link EmbeddedStore#expect}.
+   * Starts the compression thread. In a replicated store, call this after {@link
+   * EmbeddedStore#expect}.
    *
-   * @param delay how long a sealed log stays as it is, because it may be about to be deleted
+   * @param delay how long a sealed log stays uncompressed, because it may be about to be deleted
    */
   public synchronized void start(Policy chosen, Duration delay) {
     if (thread == null && !isClosed) {
@@ -126,7 +139,7 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Makes the thread look at a log again. */
+  /** Queues a log to be examined again by the compression thread. */
   synchronized void changed(String persistenceId) {
     if (thread != null && changed.add(persistenceId)) {
       wake();
@@ -153,7 +166,10 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Must be called before a compressed file from another node is added to a log. */
+  /**
+   * Upgrades the data directory's format. Must be called before a compressed file from another node
+   * is added to a log.
+   */
   void raiseFormat() throws IOException {
     files.raiseFormat();
   }
@@ -173,7 +189,7 @@ public final class Compressor implements Compression {
   @Override
   public synchronized void hurry() {
     store.endScanDelay();
-    // Includes the logs that are sealed but have not reached the queue yet.
+    // The time is in the future, to also cover logs that are sealed but not yet queued.
     hurriedNanos = NodeClock.monotonicNanos() + delayNanos;
     wake();
   }
@@ -273,7 +289,10 @@ public final class Compressor implements Compression {
     return () -> compressAll(due);
   }
 
-  /** Each log needs a temporary file, so a low disk takes only the first. */
+  /**
+   * Compresses logs in parallel. Each needs a temporary file, so only the first is compressed if
+   * disk space is low.
+   */
   private void compressAll(List<Job> jobs) {
     boolean fit = DiskSpace.of(store).freeBytes() > 2 * jobs.stream().mapToLong(Job::bytes).sum();
     workers.runAll(
@@ -291,7 +310,10 @@ public final class Compressor implements Compression {
     return Math.max(job.queuedNanos() - hurriedNanos <= 0 ? 0 : delay, restEndNanos - now);
   }
 
-  /** How long a log yields to publishers before this is decided again; 0 if it does not. */
+  /**
+   * How long to postpone a log's compression in favor of publishers before checking again; 0 to not
+   * postpone it.
+   */
   static long yieldNanos(long waitedNanos, long burstNanos, long pendingBytes, long freeBytes) {
     boolean hasRoom = pendingBytes < freeBytes / FREE_BYTES_PER_WAITING_BYTE;
     return hasRoom ? Math.max(0, Math.min(burstNanos, YIELD_NANOS_MAX - waitedNanos)) : 0;
@@ -314,9 +336,9 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Returns the number of bytes to compress. */
+  /** Records the size of a sealed log and returns the number of bytes to compress. */
   private long measure(String id) throws IOException {
-    sealedSizes.putIfAbsent(id, Optional.empty()); // first, so that no write goes unnoticed
+    sealedSizes.putIfAbsent(id, Optional.empty()); // first, so written() sees concurrent writes
     try {
       LogCompression.Size size = files.measure(id);
       sealedSizes.put(id, Optional.of(size));
@@ -342,14 +364,14 @@ public final class Compressor implements Compression {
     if (policy.isEnabled(id)) {
       files.compress(id);
     }
-    var unused = measure(id); // what is left is damaged, or has been written since and comes again
+    var unused = measure(id); // what remains is damaged, or is new and will be queued again
     synchronized (this) {
       enqueue(id, 0);
       isFailing = false;
     }
   }
 
-  /** If a job fails, it is retried after the others. */
+  /** Runs a job. If it fails, it moves to the end of the queue to be retried. */
   private void attempt(Job job) {
     long begun = NodeClock.monotonicNanos();
     try {
@@ -361,7 +383,10 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Looks for work. Tries twice, because files may be deleted while they are being read. */
+  /**
+   * Runs a task that looks for logs to compress. Tries twice, because files may be deleted while
+   * they are being read.
+   */
   private void check(String subject, EventLog.FileTask task) {
     Throwable cause = null;
     for (int n = 0; n < 2 && !isClosed; n++) {

@@ -23,7 +23,7 @@ public final class CopyTarget {
     this.log = log;
   }
 
-  /** A log to which nothing else writes meanwhile. */
+  /** Creates a target for a log. Nothing else may write to that log while the target is in use. */
   public static CopyTarget of(EmbeddedStore store, String persistenceId) {
     return new CopyTarget(store, NodeRuntime.current().await(store.forChange(persistenceId)));
   }
@@ -33,17 +33,19 @@ public final class CopyTarget {
     return FrameCodec.failure().isEmpty();
   }
 
-  /** Applies a change from a page. */
+  /** Applies one of the changes that a {@link StoreCopy} has read. */
   public void apply(ByteBuffer change) throws IOException {
     StoreChange.copy(change, log, store.snapshots());
   }
 
   /**
-   * Appends an offered file once it is complete, checked and durable. Until then, it is in the
-   * trash, which is emptied at startup.
+   * Downloads a compressed file that another node has offered, and appends it to the log once it is
+   * complete, verified and durable. Until then, the file is in the trash, which is emptied at
+   * startup.
    *
    * @param parts supplies the result of {@link StoreCopy#readFile} for an offset
-   * @return false if the file is damaged or cannot be used, so that its events must be fetched
+   * @return false if the file is damaged or cannot be used, in which case its events must be
+   *     fetched instead
    * @throws IOException if the local disk fails or lacks the space
    */
   public boolean add(StoreCopy.FileOffer offer, LongFunction<ByteBuffer> parts) throws IOException {

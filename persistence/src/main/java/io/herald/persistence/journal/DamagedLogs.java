@@ -56,7 +56,7 @@ final class DamagedLogs {
   }
 
   void add(String persistenceId, Throwable cause) {
-    if (!(cause instanceof ClosedChannelException)) { // the store is closing
+    if (!(cause instanceof ClosedChannelException)) { // that only means the store is closing
       add(persistenceId, 0, FileErrors.describe(cause));
     }
   }

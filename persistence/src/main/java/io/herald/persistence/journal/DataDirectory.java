@@ -102,7 +102,10 @@ public final class DataDirectory implements AutoCloseable {
           "snapshots",
           "trash");
 
-  /** The levels of subdirectories in which single files are deleted, through any link. */
+  /**
+   * How many levels below each of these directories must not contain symbolic links, because Herald
+   * deletes individual files there and would follow a link.
+   */
   private static final Map<String, Integer> LEVELS =
       Map.of("journal", 1, "snapshots", 1, "raft", 2);
 
@@ -147,7 +150,7 @@ public final class DataDirectory implements AutoCloseable {
   private static DataDirectory open(Path directory, Storage storage, Check check) {
     synchronized (HELD) {
       try {
-        if (!FileStatus.isDirectory(directory)) { // an existing one keeps its permissions
+        if (!FileStatus.isDirectory(directory)) { // keep an existing directory's permissions
           PrivateDirectory.create(directory);
         }
         Path path = directory.toRealPath();
@@ -263,12 +266,13 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Rejects a directory that is not Herald's or has a different format, without changing it.
    *
-   * @return whether it is new, or its first start has not got beyond the format file
+   * @return whether the directory is new, or its first startup created nothing but the format file
    */
   private static boolean checkFormat(Path path) throws IOException {
-    List<String> used = usedNames(path); // first, because another process may be starting
+    List<String> used = usedNames(path); // listed first: another process may be starting up
     Optional<String> format = format(path);
-    // A later format may keep its data where this release does not look.
+    // Reject an unknown format even if the directory looks empty: a later format may store its
+    // data under names that this release does not know.
     if (format.filter(text -> text.matches("\\d{1,9}")).isPresent()) {
       int number = Integer.parseInt(format.get());
       if (number != FORMAT && number != UNCOMPRESSED_FORMAT) {
@@ -276,7 +280,7 @@ public final class DataDirectory implements AutoCloseable {
       }
       return used.equals(List.of(FORMAT_FILE));
     }
-    if (format.filter(text -> text.matches("\0{0,2}")).isPresent()) { // its write was interrupted
+    if (format.filter(text -> text.matches("\0{0,2}")).isPresent()) { // an interrupted write
       used.remove(FORMAT_FILE);
     }
     if (!used.isEmpty()) {
@@ -285,7 +289,10 @@ public final class DataDirectory implements AutoCloseable {
     return true;
   }
 
-  /** The {@link #NAMES} that exist, except for an empty {@link RestoreMark} of the operator. */
+  /**
+   * The {@link #NAMES} that exist, except for an empty {@link RestoreMark} file, which an operator
+   * may have created.
+   */
   private static List<String> usedNames(Path path) throws IOException {
     List<String> used = new ArrayList<>();
     for (String name : NAMES.stream().sorted().toList()) {
@@ -308,11 +315,11 @@ public final class DataDirectory implements AutoCloseable {
     return FileStatus.of(file, LinkOption.NOFOLLOW_LINKS);
   }
 
-  /** Empty unless there is a file that is small enough to be a format file. */
+  /** The content of the format file; empty if it is missing or too large to be a format file. */
   private static Optional<String> format(Path path) throws IOException {
     Path file = path.resolve(FORMAT_FILE);
     return status(file).filter(found -> found.isRegularFile() && found.size() < 16).isPresent()
-        ? Optional.of(Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // any byte
+        ? Optional.of(Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // never fails
         : Optional.empty();
   }
 
@@ -359,7 +366,10 @@ public final class DataDirectory implements AutoCloseable {
     storage.syncDirectory(path);
   }
 
-  /** Durably raises the format. Overwrites one digit, which is atomic and needs no space. */
+  /**
+   * Durably upgrades the format to allow compressed files. Overwrites one digit, which is atomic
+   * and needs no disk space.
+   */
   void allowCompressedFiles(Storage storage) throws IOException {
     try (Storage.File file = storage.open(formatFile())) {
       file.writeFully(StandardCharsets.US_ASCII.encode(FORMAT + "\n"), 0);
@@ -368,8 +378,8 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Also fsyncs the parent directories: losing one of their entries in a power failure would lose
-   * all data.
+   * Fsyncs all ancestor directories on the same file system, because losing one of their entries in
+   * a power failure would lose all data.
    */
   private static void makeNameDurable(Path path, Storage storage) throws IOException {
     Object disk = Files.getAttribute(path, "unix:dev");

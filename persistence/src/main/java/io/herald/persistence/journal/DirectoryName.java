@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The file {@code DIR/site-id}, whose random text identifies an independent node to pipes. */
+/**
+ * The file {@code DIR/site-id}, which contains the random ID by which pipes recognize an
+ * independent node.
+ */
 public final class DirectoryName {
   static final String FILE = "site-id";
 
@@ -19,9 +22,10 @@ public final class DirectoryName {
   private DirectoryName() {}
 
   /**
-   * Reads or creates the name of a locked data directory. It changes with each restore, so that
-   * other sites can return the messages that the backup lacks. If the file cannot be used, the name
-   * lasts only until the next start, because a node with a full disk must still start.
+   * Reads or creates the site ID of a locked data directory. The ID changes with each restore, so
+   * that pipes from other sites can copy back the messages that the backup lacks. If the file
+   * cannot be used, returns a temporary ID that lasts until the next start, because a node with a
+   * full disk must still start.
    */
   public static String of(Path dataDirectory) {
     Path file = dataDirectory.resolve(FILE);

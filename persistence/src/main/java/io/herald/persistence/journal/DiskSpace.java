@@ -51,8 +51,9 @@ public interface DiskSpace {
     }
 
     /**
-     * The space still available for dead letters. When publishes stop, it is about one segment,
-     * which is how far a channel must advance before anything can be deleted.
+     * The space still available for dead letters. When publishes start being rejected, about one
+     * segment's worth remains, which is how far a channel must advance before anything can be
+     * deleted.
      */
     public long deadLetterBytes() {
       return freeBytes - lastBytes() / 4;
@@ -93,12 +94,15 @@ public interface DiskSpace {
   /** Asynchronously frees the space that is retained only for backups in progress. */
   default void abortBackups() {}
 
-  /** The reason why written data would be lost, such as a deleted directory; usually empty. */
+  /**
+   * The reason why newly written data would be lost, such as a deleted data directory; empty if
+   * there is no such problem.
+   */
   default Optional<String> absence() {
     return Optional.empty();
   }
 
-  /** The disk that holds a directory; unlimited if its file system does not report a size. */
+  /** The disk that contains a directory; unlimited if its file system does not report a size. */
   static DiskSpace of(Path directory) {
     return new DiskOf(directory);
   }
@@ -151,9 +155,10 @@ public interface DiskSpace {
   }
 
   /**
-   * {@link File} reports an error as 0 bytes, and a disk that seems full has its history deleted.
-   * The last answer is therefore kept while the total size reads 0, as no real one does. {@link
-   * java.nio.file.FileStore} would throw, but cannot be obtained in a chroot.
+   * The disk of a directory, measured through {@link File}. That class reports an error as 0 bytes,
+   * which would make the disk look full and cause retained messages to be deleted. No real disk has
+   * a total size of 0, so the last known values are returned while the total reads 0. {@link
+   * java.nio.file.FileStore} would throw on an error instead, but cannot be obtained in a chroot.
    */
   final class DiskOf implements DiskSpace {
     private final File directory;

@@ -92,9 +92,9 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
   }
 
   /**
-   * Starts a recovery. It waits for the last write of a stopped actor, which the local store does
-   * not know of while it is being replicated. That write may seal the segment that the successor
-   * would otherwise append to.
+   * The first step of an actor's recovery. Waits for the last write of the actor's previous
+   * instance, because the local store does not see a write while it is still being replicated. That
+   * write may seal the segment that the new instance would otherwise append to.
    */
   @Override
   public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {
@@ -176,7 +176,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
     return scala(work.thenApply(done -> result));
   }
 
-  /** Unwraps failures, because Akka expects the original cause. */
+  /** Converts to a Scala future. Unwraps failures, because Akka expects the original cause. */
   static <T> Future<T> scala(CompletableFuture<T> work) {
     Promise<T> promise = Futures.promise();
     var unused =

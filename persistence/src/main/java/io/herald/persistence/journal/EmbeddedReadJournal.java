@@ -22,10 +22,10 @@ import java.util.concurrent.CompletionStage;
  * The read journal backed by the {@link EmbeddedStore}. Obtain it from {@code PersistenceQuery}
  * with {@link #IDENTIFIER}.
  *
- * <p>A stream holds at most two chunks of {@code read-chunk-bytes} (or two events, if those are
+ * <p>A stream buffers at most two chunks of {@code read-chunk-bytes} (or two events, if those are
  * larger), reads on the store's dispatcher, seeks directly to its first event, and sees everything
  * committed before it was materialized. It skips corrupt records, but fails with {@link
- * MissingEventsException} where a file is missing, because the file may be put back.
+ * MissingEventsException} where a file is missing, because an operator may put the file back.
  */
 public final class EmbeddedReadJournal
     implements ReadJournalProvider, CurrentEventsByPersistenceIdQuery, CurrentPersistenceIdsQuery {

@@ -63,7 +63,7 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
       if (found.isPresent()) {
         return found;
       }
-      store.checkIsComplete(persistenceId); // other nodes may have an intact one
+      store.checkIsComplete(persistenceId); // other nodes may have an intact snapshot
       anyDamaged = true;
     }
     if (anyDamaged && deletedTo > 0) {

@@ -43,7 +43,10 @@ import org.slf4j.LoggerFactory;
 public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(EmbeddedStore.class);
 
-  /** Copying blocks on another node, so it must not use the store's small thread pool. */
+  /**
+   * Runs each task on a new thread. Copying blocks while it waits for another node, so it must not
+   * use the store's small thread pool.
+   */
   private static final Executor COPYING =
       task -> {
         ExecutorService thread = NodeRuntime.current().pool("herald-store-copy", 1);
@@ -156,7 +159,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
   }
 
-  /** Starting with an empty journal would discard the commit log, and list no topics. */
+  /**
+   * Fails if a previously used store has lost its journal directory. Starting with an empty journal
+   * would discard the commit log and show no topics.
+   */
   private static void checkHasJournal(DataDirectory data) throws IOException {
     boolean wasUsed =
         FileStatus.exists(data.cleanMark()) || !FileStatus.listIfExists(data.commit()).isEmpty();
@@ -390,7 +396,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   CompletableFuture<Done> writeHere(LogRecord.Batch batch, Durability durability) {
     CompletableFuture<Done> written = null;
-    while (written == null) { // its slot may just have been retired
+    while (written == null) { // retry if the slot has just been retired
       written = slot(batch.persistenceId()).write(stages.get(durability), batch);
     }
     return written;
@@ -398,7 +404,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   /**
    * Returns the log for reading, once all writes submitted so far have completed. A log that was
-   * never written is not kept, because clients can ask for any number of names.
+   * never written is not cached, because clients can ask for any number of names.
    */
   CompletableFuture<EventLog> afterWrites(String persistenceId) {
     LogSlot slot = slot(persistenceId);
@@ -415,7 +421,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** Like {@link #afterWrites}, for a caller that changes the log. */
   CompletableFuture<EventLog> forChange(String persistenceId) {
     LogSlot slot = slot(persistenceId);
-    while (!slot.tryUse()) { // it has just been retired
+    while (!slot.tryUse()) { // retry if the slot has just been retired
       slot = slot(persistenceId);
     }
     return slot.afterWrites().thenApply(EmbeddedStore::complete);
@@ -544,7 +550,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     trash.discard(temporary);
   }
 
-  /** Most purged or unknown IDs are never used again, so their slots would accumulate. */
+  /**
+   * Removes a slot if no change has used it. Most purged or unknown IDs are never used again, so
+   * their slots would otherwise accumulate.
+   */
   private void retire(String persistenceId, LogSlot slot) {
     if (slot.retire()) {
       slots.remove(persistenceId, slot);
@@ -566,7 +575,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               context.handles().forgetAll(data.journal().resolve(name));
             }
           }
-          var unused = context.before().take(persistenceId); // left by a failed recovery
+          var unused = context.before().take(persistenceId); // still set if recovery failed
           return Done.getInstance();
         });
   }
@@ -684,8 +693,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   /**
    * How much longer background work that visits every log should wait; zero or less if it may run.
-   * After a cluster restart, it would double the time until clients are served. The delay is 2 ms
-   * for each {@linkplain #expect expected} log, up to a minute.
+   * Running such work right after a cluster restart would double the time until clients are served.
+   * The delay is 2 ms for each {@linkplain #expect expected} log, up to a minute.
    */
   public long scanDelayNanos() {
     long millis = Math.min(60_000, 2 * expectedLogs.get());
@@ -697,8 +706,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Holds the log of one persistence ID. Writes that arrive before the log is recovered are queued
-   * here in order.
+   * The store's entry for the log of one persistence ID. Writes that arrive before the log is
+   * recovered are queued here in order.
    */
   static final class LogSlot {
     private final CompletableFuture<EventLog> opening;
@@ -739,7 +748,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return isRetired;
     }
 
-    /** Keeps this slot from being retired. Returns false if it is too late for that. */
+    /**
+     * Marks this slot as used, which prevents its retirement. Returns false if it is already
+     * retired.
+     */
     synchronized boolean tryUse() {
       isUsed = true;
       return !isRetired;
@@ -761,8 +773,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       CompletableFuture<Done> mine =
           afterWrites().thenComposeAsync(log -> submit(stage, log, batch), executor);
       lastWrite = mine;
-      // Set only now: an earlier write that completes in the meantime may call caughtUp on this
-      // thread.
+      // Set the flag only after lastWrite: an earlier write that completes in the meantime may call
+      // caughtUp on this thread, which would clear it.
       isQueueing = true;
       var unused = mine.whenComplete((done, error) -> caughtUp(mine));
       return mine;

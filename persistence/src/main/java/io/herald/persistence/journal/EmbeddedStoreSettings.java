@@ -39,7 +39,6 @@ public record EmbeddedStoreSettings(
     int readChunkBytes) {
   private static final long COMMIT_LOG_BYTES_MIN = 1 << 20;
 
-  /** Rejects invalid values. */
   public EmbeddedStoreSettings {
     atLeast("sync-interval (ms)", syncInterval.toMillis(), 1);
     atLeast("fsync-threads", fsyncThreads, 1);

@@ -35,26 +35,26 @@ final class EventLog {
   private final Object deletion = new Object(); // lock order: acquire before this object's monitor
   private boolean purged; // guarded by deletion
 
-  // Guarded by this.
+  // The following fields are guarded by this object's monitor.
   private List<LogFile> files;
-  private LogFile active; // null: the next append creates a file
+  private LogFile active; // if null, the next append creates a file
   private long writtenSequenceNr;
-  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // end of the active file
-  private volatile long unwrittenBytes; // only in the commit log; readable from any thread
+  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // the active file's tail
+  private volatile long unwrittenBytes; // bytes not yet in the log file; any thread may read
 
-  // Leftovers of failed writes; also guarded by this.
-  private LogFile toTruncate; // the last file, if bytes after its end could not be removed
-  private final List<LogFile> toDelete = new ArrayList<>(); // new files
-  private final List<LogFile> shortened = new ArrayList<>(); // until the truncation is durable
+  // What failed writes have left to clean up; also guarded by this object's monitor.
+  private LogFile toTruncate; // the last file, if it still has bytes beyond its valid end
+  private final List<LogFile> toDelete = new ArrayList<>(); // created by failed writes
+  private final List<LogFile> shortened = new ArrayList<>(); // truncated, not yet fsynced
 
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
   private volatile boolean directoryDurable;
-  private volatile long journalVersion; // one that has this directory
+  private volatile long journalVersion; // a version of the parent that lists this directory
   private volatile boolean closed; // purged, or to be recovered again before its next use
   private volatile List<Long> missingFiles = List.of();
-  private volatile Size listed; // see hasKeptItsSize
-  private volatile boolean isReplaced; // by a copy from another node
+  private volatile Size listed; // the directory size that hasKeptItsSize last saw
+  private volatile boolean isReplaced; // whether a copy from another node replaced this log
 
   /**
    * @param recovered the files and sequence numbers found by {@link LogRecovery}; appends go to the
@@ -370,7 +370,7 @@ final class EventLog {
 
   private void seal() throws IOException {
     writeBack();
-    if (context.isReplicated()) { // so that only the end of the newest file can be lost
+    if (context.isReplicated()) { // fsync now, so only the newest file can lose its tail
       try (FileHandles.Lease lease = context.handles().open(active.path())) {
         lease.file().force();
       }
@@ -395,7 +395,7 @@ final class EventLog {
           throw new IOException("the log is being written or deleted");
         }
         undoPending();
-        // The successor of a file without records would have the same name.
+        // Do not seal a file without records: the next file would get the same name.
         if (active != null && active.end() > LogFile.HEADER_BYTES) {
           notingDamage(this::seal);
         }
@@ -408,7 +408,10 @@ final class EventLog {
     }
   }
 
-  /** Runs an fsync whose failure the {@link BackgroundSync} would not see. */
+  /**
+   * Runs an fsync and marks the log as damaged if it fails, because the {@link BackgroundSync}
+   * would not see that failure.
+   */
   private void notingDamage(FileTask fsync) throws IOException {
     try {
       fsync.run();
@@ -442,9 +445,11 @@ final class EventLog {
 
   /**
    * Moves a durable {@link CompressedFile} from another replica to the end of this log. No write
-   * may be in progress. A crash leaves the log with all of its events or with none.
+   * may be in progress. After a crash, the log contains either all of the file's events or none of
+   * them.
    *
-   * @return false if it does not continue the log, or if an empty file has its name
+   * @return false if the file does not start at the log's next sequence number, or if an empty file
+   *     with its name exists
    */
   boolean appendFile(Path compressed, CompressedFile.Summary summary) throws IOException {
     var file =
@@ -487,16 +492,16 @@ final class EventLog {
    * @return the position up to which the file is durable
    */
   long force(LogFile file) throws IOException {
-    // Otherwise failed writes with this file's sequence numbers could reappear after a power
-    // failure.
+    // First make the truncations of earlier files durable. Otherwise, rolled-back writes with this
+    // file's sequence numbers could reappear after a power failure.
     for (LogFile before : shortenedBefore(file)) {
       unlessDeleted(before, () -> force(before));
     }
-    synchronized (file) { // the operating system reports a failure to only one of several callers
+    synchronized (file) { // the OS reports a failure to only one of several concurrent fsyncs
       long end;
       int truncations;
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
-        if (file.isDiscarded()) { // a later file with this name must see its own failures
+        if (file.isDiscarded()) { // do not consume the fsync error of a newer file of this name
           throw new NoSuchFileException(file.path().toString());
         } else if (file.mustBeRewritten()) {
           restore(file);
@@ -572,8 +577,9 @@ final class EventLog {
   }
 
   /**
-   * Returns a task to run before a file's first bytes are copied without checking their records.
-   * The operating system may drop what it fails to write, and only an fsync reveals that.
+   * Returns a task to run before the first {@code bytes} of a file are copied without verifying
+   * their records. The task fsyncs the file, because the operating system may drop data that it
+   * failed to write, and only an fsync reveals that.
    */
   FileTask beforeCopy(LogFile file, long bytes) {
     if (isSynced(file, bytes)) {
@@ -593,7 +599,7 @@ final class EventLog {
   }
 
   private synchronized boolean isSynced(LogFile file, long bytes) {
-    boolean isUnwritten = file.end() == LogFile.HEADER_BYTES; // since the log was recovered
+    boolean isUnwritten = file.end() == LogFile.HEADER_BYTES; // no writes since recovery
     return isUnwritten || file.isCompressed() || file.durableTo() >= Math.min(bytes, file.end());
   }
 
@@ -609,7 +615,10 @@ final class EventLog {
     rewrite(file);
   }
 
-  /** The {@link CommitLog} does not have the header, and is not replayed to a file without it. */
+  /**
+   * Rewrites a file's header. The {@link CommitLog} does not contain the header, and replay skips a
+   * file that lacks one.
+   */
   private void restoreHeader(LogFile file) throws IOException {
     try (FileHandles.Lease lease = context.handles().open(file.path())) {
       if (!(lease.file() instanceof CompressedFile)) {
@@ -629,7 +638,7 @@ final class EventLog {
     long position = file.durableTo();
     var chunk = ByteBuffer.allocate((int) Math.min(WriteBuffer.BYTES, end - position));
     try (FileHandles.Lease lease = context.handles().open(file.path())) {
-      // A compressed file was durable before it got its name.
+      // A compressed file needs no rewrite: it was fsynced before it replaced the original.
       while (position < end && !(lease.file() instanceof CompressedFile)) {
         chunk.clear().limit((int) Math.min(chunk.capacity(), end - position));
         if (lease.file().readFully(chunk, position) == 0) {
@@ -692,7 +701,10 @@ final class EventLog {
     addMarker(mark.file());
   }
 
-  /** Creates a file's {@link LogMarker} if it is due. The next write or fsync retries a failure. */
+  /**
+   * Creates a file's {@link LogMarker} if it needs one and is ready for it. After a failure, the
+   * next write or fsync tries again.
+   */
   private synchronized void addMarker(LogFile file) {
     if (file.needsMarker() && file.isNameDurable() && !closed && view.files().contains(file)) {
       try {
@@ -721,8 +733,9 @@ final class EventLog {
   }
 
   /**
-   * Whether a batch would leave a gap in a damaged replica. After a restart, the log would look
-   * complete, and replaying the Raft log could not fill the gap.
+   * Whether writing this batch would leave a gap in a damaged replica. Such a gap would hide the
+   * loss: after a restart, the log would look complete, and replaying the Raft log could not fill
+   * the gap.
    */
   boolean wouldHideLoss(LogRecord.Batch batch) {
     return batch.firstSequenceNr() > view.highestSequenceNr() + 1
@@ -737,7 +750,7 @@ final class EventLog {
     context.damaged().check(persistenceId);
   }
 
-  /** Whether the recovery has missed a file that has a {@link LogMarker}. */
+  /** Whether recovery found a {@link LogMarker} whose log file is missing. */
   boolean lacksFiles() {
     return !missingFiles.isEmpty();
   }
@@ -746,7 +759,10 @@ final class EventLog {
     return !lacksFiles() && view.files().isEmpty() && view.highestSequenceNr() == 0;
   }
 
-  /** Whether a missing file follows all those that the recovery has found. */
+  /**
+   * Whether the end of the log is missing: a missing file comes after all the files that recovery
+   * found.
+   */
   boolean lacksItsEnd() {
     return missingFiles.stream().anyMatch(first -> first > view.highestSequenceNr());
   }
@@ -756,7 +772,6 @@ final class EventLog {
     return missingFiles;
   }
 
-  /** Sets the first sequence numbers of the missing files. */
   void missingFiles(List<Long> firstSequenceNrs) {
     missingFiles = firstSequenceNrs;
   }
@@ -769,8 +784,9 @@ final class EventLog {
   }
 
   /**
-   * Whether the directory had the same size in a call at least a second ago. A recovery would
-   * truncate a file that is still being copied.
+   * Whether the total size of the log files is unchanged since a call at least a second ago. This
+   * detects a file that is still being copied back into the directory, which recovery would
+   * truncate.
    */
   boolean hasKeptItsSize() throws IOException {
     long bytes = 0;
@@ -810,7 +826,8 @@ final class EventLog {
   }
 
   /**
-   * Runs a task while holding off file deletion in this log. Returns 0 if the log has been purged.
+   * Runs a task while blocking file deletion in this log. Returns the task's result, or 0 if the
+   * log has been purged.
    */
   long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
     synchronized (deletion) {
@@ -865,8 +882,9 @@ final class EventLog {
   }
 
   /**
-   * Whether a file is worth rolling. An actor that retains its latest snapshots never deletes all
-   * events, so half of the file is enough; a later deletion removes the rest.
+   * Whether enough of a file has been deleted to roll it. An actor that retains its latest
+   * snapshots never deletes all events, so half of the file is enough; a later deletion removes the
+   * rest.
    */
   private boolean isMostlyDeleted(LogFile file, long deletedTo) {
     long deleted = file.end();
@@ -891,7 +909,7 @@ final class EventLog {
    * @param deletedTo the highest deleted sequence number, 0 if none
    */
   record View(List<LogFile> files, long end, long highestSequenceNr, long deletedTo) {
-    /** The index of the file that holds a sequence number or, if none does, of the next file. */
+    /** The index of the file that contains a sequence number or, if none does, of the next file. */
     int fileOf(long sequenceNr) {
       int at = files.size() - 1;
       while (at > 0 && files.get(at).firstSequenceNr() > sequenceNr) {
@@ -919,10 +937,11 @@ final class EventLog {
   }
 
   /**
-   * Shared by all logs of a store.
+   * The settings and services that all logs of a store share.
    *
    * @param before the marker from the last clean shutdown
-   * @param isReplicated whether writes that are not durable yet will be replayed after a crash
+   * @param isReplicated whether the store is replicated, so that writes that are not durable yet
+   *     will be replayed from the Raft log after a crash
    */
   record Context(
       DataDirectory data,

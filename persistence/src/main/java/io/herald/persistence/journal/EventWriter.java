@@ -49,8 +49,8 @@ public interface EventWriter {
   boolean lacksFiles(String persistenceId);
 
   /**
-   * Makes the next read of a log see the files that an operator has put back, once they have kept
-   * their size for a second between two calls.
+   * Makes the next read of a log see the files that an operator has put back. This takes effect
+   * only once two calls, at least a second apart, have found the files at the same size.
    *
    * @return whether there are such files, in which case earlier reads were incomplete
    */
@@ -58,7 +58,10 @@ public interface EventWriter {
     return CompletableFuture.completedFuture(false);
   }
 
-  /** Completes when all acknowledged writes survive a power loss, whatever the durability. */
+  /**
+   * Completes when all acknowledged writes would survive a power loss, regardless of the durability
+   * setting.
+   */
   default CompletableFuture<Done> sync() {
     return CompletableFuture.completedFuture(Done.getInstance());
   }

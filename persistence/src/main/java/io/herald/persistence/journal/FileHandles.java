@@ -93,7 +93,10 @@ final class FileHandles implements AutoCloseable {
     closeAll(idle);
   }
 
-  /** Returns the handles that are idle; the others are closed by their last user. */
+  /**
+   * Removes handles from the cache and returns the idle ones. The others are closed by their last
+   * user.
+   */
   private synchronized List<Handle> remove(List<Path> paths) {
     List<Handle> idle = new ArrayList<>();
     for (Path path : paths) {
@@ -109,7 +112,8 @@ final class FileHandles implements AutoCloseable {
   }
 
   /**
-   * Continues after a failure, because a deleted file uses disk space for as long as it is open.
+   * Closes all handles, even if some fail to close, because a deleted file uses disk space for as
+   * long as it is open.
    */
   private static void closeAll(List<Handle> all) throws IOException {
     IOException failure = null;
@@ -139,11 +143,11 @@ final class FileHandles implements AutoCloseable {
     closeAll(all);
   }
 
-  /** A path and its file, which is opened without holding the table lock. */
+  /** A path and its file, which is opened without holding the FileHandles lock. */
   private static final class Handle {
     private final Path path;
-    private int users; // guarded by the table
-    private boolean forgotten; // guarded by the table
+    private int users; // guarded by the FileHandles lock
+    private boolean forgotten; // guarded by the FileHandles lock
     private Storage.File file; // guarded by this
 
     Handle(Path path) {

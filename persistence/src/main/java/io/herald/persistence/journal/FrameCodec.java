@@ -79,7 +79,7 @@ final class FrameCodec {
         return true;
       } catch (ZstdException e) {
         if (e.getErrorCode() == Zstd.errMemoryAllocation()) {
-          throw e; // says nothing about the frame
+          throw e; // out of memory does not mean that the frame is invalid
         }
         return false;
       }

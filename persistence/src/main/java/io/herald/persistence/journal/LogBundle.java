@@ -38,7 +38,10 @@ public final class LogBundle implements AutoCloseable {
   private final EventLog log;
   private final LogRecord.Converter converter;
 
-  /** Separate handles, which stay valid if a file is compressed or deleted in the meantime. */
+  /**
+   * The bundle's own file handles, which stay valid if a file is compressed or deleted in the
+   * meantime.
+   */
   private final List<Storage.File> handles = new ArrayList<>();
 
   private final List<Part> parts = new ArrayList<>();
@@ -111,7 +114,10 @@ public final class LogBundle implements AutoCloseable {
     }
   }
 
-  /** A reader reports the damage that it passes, which makes a replica copy the log again. */
+  /**
+   * Reads through the whole log so that the reader reports the damage. A replicated store then
+   * copies the log from another node.
+   */
   private void reportDamage(EventLog.View view) throws IOException {
     var reader = new LogReader(log, 1, view.highestSequenceNr());
     boolean hasMore = true;

@@ -19,12 +19,14 @@ import java.util.OptionalLong;
  * damage. Blocking; successive calls may come from different threads.
  */
 public final class LogBundleReader {
-  /** How far before its last read the reader may read again, in bytes: one frame. */
+  /**
+   * How far back from its latest read position the reader may go, in bytes: the size of one frame.
+   */
   public static final int REREAD_BYTES = FrameCodec.STORED_BYTES_MAX;
 
   private static final int CHUNK_BYTES = 192 * 1024;
 
-  /** A bundle of a 1 GiB segment has 17 parts. */
+  /** A sanity limit on the number of parts. A bundle of a 1 GiB segment has only 17. */
   private static final int PARTS_MAX = 1 << 16;
 
   private final LogRecord.Converter converter; // null if the records are only verified
@@ -32,7 +34,7 @@ public final class LogBundleReader {
   private final String persistenceId;
   private final long fromSequenceNr;
   private final long toSequenceNr;
-  private ByteBuffer table; // the entries of the parts not opened yet; null at first
+  private ByteBuffer table; // entries of the parts not yet opened; null until first read
   private long nextPartAt;
   private CompressedFile file; // the current part
   private long salt;
@@ -49,7 +51,7 @@ public final class LogBundleReader {
     void read(ByteBuffer target, long position) throws IOException;
   }
 
-  /** Receives what is left of a damaged bundle, in order. */
+  /** Receives the intact records and the gaps of a damaged bundle, in order. */
   public interface Remains {
     /** An intact record; {@code event} is null for a filler. */
     void intact(long sequenceNr, Object event) throws IOException;
@@ -117,8 +119,8 @@ public final class LogBundleReader {
   }
 
   /**
-   * Reads the whole bundle, and continues after damage with the next intact frame. Another reader
-   * can read each run of intact records.
+   * Reads the whole bundle, and continues after damage with the next intact frame. Each run of
+   * intact records that this reports can later be read with a normal reader.
    *
    * @throws CorruptException if nothing can be read
    */
@@ -238,7 +240,7 @@ public final class LogBundleReader {
                   header.timestamp(),
                   decoder.metadata()));
         }
-        if (header.sequenceNr() >= toSequenceNr) { // the next record may be damaged
+        if (header.sequenceNr() >= toSequenceNr) { // stop now: the next record may be damaged
           records = null;
           table.position(table.limit());
           return;

@@ -24,7 +24,8 @@ public record LogChecksum(
   private static final int PIECE_BYTES = 4 << 20;
 
   /**
-   * Reads up to a few megabytes. Blocking.
+   * Computes the checksum of a range. Stops after a few megabytes, so the result may cover only the
+   * start of the range. Blocking.
    *
    * @param to the upper bound of the range
    * @throws IOException if the log is damaged
@@ -42,7 +43,7 @@ public record LogChecksum(
     var sum = new Sum();
     var reader = new LogReader(log, from, end);
     while (reader.read(sum)) {
-      // the next chunk
+      // each call adds one chunk to the checksum
     }
     return new LogChecksum(
         view.deletedTo(),

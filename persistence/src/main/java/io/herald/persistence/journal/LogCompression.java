@@ -35,7 +35,7 @@ final class LogCompression {
 
   private static final int BLOCK_BYTES = 4096;
 
-  /** A file that would keep more than this fraction of its size is left alone. */
+  /** A file stays uncompressed if compression would leave more than this fraction of its size. */
   private static final double RATIO_MAX = 0.9;
 
   private static final Duration CLOSE_CHECK = Duration.ofMillis(100);
@@ -53,9 +53,9 @@ final class LogCompression {
   /**
    * The size of a log's files.
    *
-   * @param bytes on the disk
-   * @param originalBytes before compression
-   * @param candidateBytes the size of those that {@link #compress} would try
+   * @param bytes the size on disk
+   * @param originalBytes the size before compression
+   * @param candidateBytes the size of the files that {@link #compress} would try to compress
    */
   record Size(long bytes, long originalBytes, long candidateBytes) {
     Size plus(Size other) {
@@ -100,11 +100,14 @@ final class LogCompression {
     try {
       return Files.getLastModifiedTime(directory(persistenceId)).toMillis();
     } catch (IOException unknown) {
-      return 0; // this only orders the work
+      return 0; // harmless: the time only determines the order of compression
     }
   }
 
-  /** Does not open the log, because after a crash that costs an fsync. */
+  /**
+   * Measures a log's files without opening the log, because opening it after a crash costs an
+   * fsync.
+   */
   Size measure(String persistenceId) throws IOException {
     Path directory = directory(persistenceId);
     var sum = new Size(0, 0, 0);
@@ -133,7 +136,7 @@ final class LogCompression {
   EventLog open(String persistenceId) throws IOException {
     CompletableFuture<EventLog> opening = store.afterWrites(persistenceId);
     NodeRuntime runtime = NodeRuntime.current();
-    while (!isClosing.getAsBoolean()) { // the store's executor may have stopped
+    while (!isClosing.getAsBoolean()) { // poll, because the store's executor may have stopped
       var ended = opening.handle((log, failure) -> true);
       if (runtime.await(runtime.completeAfter(CLOSE_CHECK, ended, false))) {
         try {
@@ -210,11 +213,12 @@ final class LogCompression {
         && (compressed - 1) / BLOCK_BYTES < (bytes - 1) / BLOCK_BYTES;
   }
 
-  /** Returns the size of the durable and verified result. */
+  /** Writes, fsyncs and verifies the compressed file, and returns its size. */
   private long write(
       EventLog log, LogFile file, Storage.File original, long estimate, Path temporary)
       throws IOException {
-    // Publishes stop earlier, so this uses their reserve, but leaves half of it for the cursors.
+    // Publishes are rejected before the disk is full. Compression may use the remaining reserve,
+    // but leaves half of it for the cursors.
     if (DiskSpace.of(temporary.getParent()).freeBytes() < 2 * estimate) {
       throw new IOException("the disk has no space for a temporary file");
     }
@@ -236,7 +240,10 @@ final class LogCompression {
     }
   }
 
-  /** Not fsynced: if the marker is lost, the file is only sampled again. */
+  /**
+   * Creates the marker of an incompressible file. It is not fsynced: if it is lost, the file is
+   * merely sampled again.
+   */
   private long markIncompressible(LogFile file) throws IOException {
     storage.create(LogFile.sibling(file.path(), SKIP_SUFFIX)).close();
     return incompressibleFiles.incrementAndGet();

@@ -46,19 +46,22 @@ final class LogDirectories {
   static void syncId(Storage storage, Path directory, String persistenceId) throws IOException {
     if (EscapedName.isAbbreviated(directory.getFileName().toString())) {
       try (Storage.File file = storage.open(directory.resolve(EscapedName.ID_FILE))) {
-        writeId(file, persistenceId); // an earlier fsync may have failed
+        writeId(file, persistenceId); // rewritten, because an earlier fsync may have failed
         file.force();
       }
       storage.syncDirectory(directory);
     }
   }
 
-  /** A parent directory, in which one fsync covers all earlier entries. Thread-safe. */
+  /**
+   * Tracks which entries of a parent directory are durable, so that one fsync covers all entries
+   * created before it. Each new entry increments a version. Thread-safe.
+   */
   static final class Parent {
-    private final AtomicLong version = new AtomicLong(1); // an earlier run may have left entries
+    private final AtomicLong version = new AtomicLong(1); // old entries may not be durable yet
     private final AtomicLong durableVersion = new AtomicLong();
 
-    /** Call this after an entry was created. Returns the first version that has it. */
+    /** Call this after creating an entry. Returns the first version that includes the entry. */
     long changed() {
       return version.incrementAndGet();
     }
@@ -67,7 +70,7 @@ final class LogDirectories {
       return version.get();
     }
 
-    /** Makes the entries of a version durable. */
+    /** Fsyncs the directory, unless the entries of the wanted version are already durable. */
     void sync(long wanted, Storage storage, Path path) throws IOException {
       if (durableVersion.get() < wanted) {
         long covered = version.get();

@@ -39,7 +39,7 @@ final class LogFile {
   private final SparseIndex index;
   private int incarnation = ThreadLocalRandom.current().nextInt();
 
-  // Guarded by the EventLog that owns the file.
+  // The following fields are guarded by the EventLog that this file belongs to.
   private long end = HEADER_BYTES;
   private long cachedTo;
   private long durableTo;
@@ -178,7 +178,7 @@ final class LogFile {
     cachedTo = end;
   }
 
-  /** Records that bytes after the end have been removed from the file. */
+  /** Records that the file was truncated to remove bytes beyond its valid end. */
   void markTruncated() {
     truncations++;
   }
@@ -272,7 +272,7 @@ final class LogFile {
     nameDurable = true;
   }
 
-  /** Whether it may still lack its {@link LogMarker}. */
+  /** Whether this file's {@link LogMarker} may still have to be created. */
   boolean needsMarker() {
     return needsMarker;
   }
@@ -315,7 +315,7 @@ final class LogFile {
     private int size;
     private int flushed;
     private boolean onDiskOnly;
-    private boolean sidecarIsWrong; // contains invalid entries
+    private boolean sidecarIsWrong; // the on-disk copy contains invalid entries
 
     /** The position of a record in a log file, and its sequence number. */
     record Entry(long position, long sequenceNr) {}
@@ -367,7 +367,10 @@ final class LogFile {
       }
     }
 
-    /** True if the last entry is within about one index interval of the end of the file. */
+    /**
+     * True if the last entry is close to the end of the file: within four index intervals plus 4
+     * MiB.
+     */
     synchronized boolean isComplete(long fileBytes) {
       long last = size == 0 ? HEADER_BYTES : positions[size - 1];
       return fileBytes - last <= 4L * intervalBytes + (1 << 22);
@@ -391,7 +394,8 @@ final class LogFile {
     }
 
     /**
-     * Appends the entries of durable records to the sidecar, so that it never refers to lost ones.
+     * Appends entries to the sidecar, but only those of durable records, so that the sidecar never
+     * refers to a record that a crash has lost.
      */
     synchronized void flush(Storage storage, Path sidecar, long durableEnd) throws IOException {
       if (onDiskOnly) {
@@ -444,7 +448,7 @@ final class LogFile {
         long sequenceNr = bytes.getLong();
         boolean ascending = size == 0 || position > positions[size - 1];
         if (bytes.getInt() != checksum(position, sequenceNr) || !ascending) {
-          // The next flush rewrites the rest.
+          // Keep the valid entries. The next flush rewrites the sidecar.
           flushed = 0;
           return true;
         }

@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An empty file that says that a file of a segment must exist. Without it, a missing last file
- * would look like the end of the log, and a missing directory like a log that was never written.
+ * An empty file which records that one of a segment's log files must exist. Without the marker, a
+ * missing last file would look like the end of the log, and a missing directory like a log that was
+ * never written.
  *
  * <p>Markers are in the log's snapshot directory, which a purge removes first. They are not
  * fsynced: the file system stores them within seconds, and a lost marker only weakens the check.
@@ -19,12 +20,18 @@ final class LogMarker {
 
   private LogMarker() {}
 
-  /** Only segments have markers. The other logs delete their old files. */
+  /**
+   * Whether a log uses markers. Only segments do, because other logs routinely delete their old
+   * files.
+   */
   static boolean isUsedBy(String persistenceId) {
     return persistenceId.startsWith("segment|");
   }
 
-  /** Marks a file whose name is durable, and whose first events can no longer be rolled back. */
+  /**
+   * Creates the marker of a file. The file's directory entry must be durable, and its first events
+   * must be committed, so that no rollback can delete it.
+   */
   static void create(EventLog.Context context, String persistenceId, LogFile file)
       throws IOException {
     Path marker = path(context.data(), persistenceId, file.firstSequenceNr());

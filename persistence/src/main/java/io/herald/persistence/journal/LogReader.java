@@ -5,19 +5,19 @@ import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 
 /**
- * Reads the committed events of a log in order, one chunk per call. Between calls, a reader holds
- * only its position. Blocking, so it must run on the store's dispatcher. Reports damage and skips
- * it, unless it is {@link #failingAtMissingFiles}.
+ * Reads the committed events of a log in order, one chunk per call. Between calls, a reader retains
+ * only its position. Blocking, so it must run on the store's dispatcher. It reports damage and
+ * skips it; use {@link #failingAtMissingFiles} to fail at missing files instead.
  */
 final class LogReader {
   private final EventLog log;
   private final EventLog.Context context;
   private final long toSequenceNr;
-  private LogFile file; // null: locate nextSequenceNr first
+  private LogFile file; // null until the file that contains nextSequenceNr has been located
   private long position;
   private long lastSequenceNr; // of the last record before the position
-  private long nextSequenceNr; // the lowest requested number
-  private long missingTo; // the last event before the current file, if no file has it
+  private long nextSequenceNr; // the lowest sequence number not read yet
+  private long missingTo; // last sequence number of any gap before the current file
   private boolean failsAtMissingFiles;
   private boolean done;
 
@@ -28,7 +28,9 @@ final class LogReader {
     this.toSequenceNr = toSequenceNr;
   }
 
-  /** Makes reads throw {@link MissingEventsException} at events that no file has. */
+  /**
+   * Makes reads throw {@link MissingEventsException} when they reach events whose file is missing.
+   */
   LogReader failingAtMissingFiles() {
     failsAtMissingFiles = true;
     return this;
@@ -125,7 +127,7 @@ final class LogReader {
   private LogFile.SparseIndex.Entry indexed(long sequenceNr) throws IOException {
     if (!file.index().isOnDiskOnly()) {
       LogFile.SparseIndex.Entry entry = file.index().floor(sequenceNr);
-      // The background sync has just released the index, so read the sidecar instead.
+      // If the background sync has just released the in-memory index, use the sidecar below.
       if (entry != null || !file.index().isOnDiskOnly()) {
         return entry;
       }
@@ -194,7 +196,7 @@ final class LogReader {
         return !isDone();
       }
       if (isNewest) {
-        if (failsAtItsEnd()) { // with the next call, after the caller has taken this chunk
+        if (failsAtItsEnd()) { // fail on the next call, after this chunk is delivered
           nextSequenceNr = Math.max(nextSequenceNr, view.highestSequenceNr() + 1);
         }
         return failsAtItsEnd();

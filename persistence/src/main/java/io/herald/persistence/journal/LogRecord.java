@@ -55,7 +55,7 @@ final class LogRecord {
   private final byte[][] names;
   private final ByteBuffer[] payload;
 
-  /** The serialized parts of an event without its payload; empty if absent. */
+  /** The serialized parts of an event other than its payload. An absent part is an empty array. */
   record Names(byte[] manifest, byte[] writer, byte[] adapter, byte[] metadata) {
     private byte[][] inOrder() {
       return new byte[][] {manifest, writer, adapter, metadata};
@@ -241,7 +241,9 @@ final class LogRecord {
     static final int BODY_BYTES_MAX = 1 << 30;
     static final int NAME_BYTES_MAX = 0xFFFF;
 
-    /** Marks a record that replaces lost ones; readers skip it. */
+    /**
+     * The serializer ID of a filler, which is a record that replaces lost records. Readers skip it.
+     */
     static final int FILLER = Integer.MIN_VALUE;
 
     private static final int CHECKED_BYTES = 48;
@@ -284,7 +286,7 @@ final class LogRecord {
 
     /**
      * Reads the header at an absolute index, or returns null if it is not intact. The source must
-     * hold {@link #BYTES} bytes starting at that index.
+     * contain {@link #BYTES} bytes starting at that index.
      */
     static Header decode(ByteBuffer source, int at, long salt) {
       if (source.getInt(at) != MAGIC
@@ -401,7 +403,8 @@ final class LogRecord {
     }
 
     /**
-     * Layout: serializer ID (4 bytes), manifest length (2 bytes), manifest, serialized metadata.
+     * Serializes an event's metadata: serializer ID (4 bytes), manifest length (2 bytes), manifest,
+     * content.
      */
     private byte[] metadata(Option<Object> metadata) {
       if (metadata.isEmpty()) {

@@ -31,7 +31,7 @@ record LogRecovery(
       return log;
     } catch (IOException e) {
       if (expected > 0) {
-        context.before().expect(persistenceId, expected); // for the next attempt
+        context.before().expect(persistenceId, expected); // restored for the next attempt
       }
       context.damaged().add(persistenceId, expected, FileErrors.describe(e));
       throw e;
@@ -65,7 +65,10 @@ record LogRecovery(
     return log;
   }
 
-  /** Reports only a missing end, because the names of the files reveal the other gaps. */
+  /**
+   * Records the files that have a marker but are missing. Reports only a missing end of the log,
+   * because other gaps are detected from the file names.
+   */
   private void noteMissingFiles(EventLog log, List<LogFile> files) throws IOException {
     List<Long> missing = new ArrayList<>(LogMarker.markedFiles(context, persistenceId));
     missing.removeAll(files.stream().map(LogFile::firstSequenceNr).toList());
@@ -76,7 +79,10 @@ record LogRecovery(
     }
   }
 
-  /** While the whole journal is moved away or unmounted, nothing is known about a log. */
+  /**
+   * Whether the log's directory exists. Fails if the whole journal directory has been moved or
+   * unmounted, because the answer is unknown then.
+   */
   private boolean hasDirectory() throws IOException {
     if (FileStatus.exists(directory)) {
       return true;
@@ -154,7 +160,7 @@ record LogRecovery(
    */
   private final class TailRecovery {
     private final LogFile file;
-    private final List<RepairReport> damage = new ArrayList<>(); // no intact record follows yet
+    private final List<RepairReport> damage = new ArrayList<>(); // no intact write after it yet
     private final List<RepairReport> isolated = new ArrayList<>();
 
     private long keptEnd;
@@ -207,7 +213,10 @@ record LogRecovery(
       }
     }
 
-    /** A compressed file has no torn tail, so any damage in it is left for readers to report. */
+    /**
+     * Accepts a compressed file without scanning it. It cannot have a torn tail, so any damage in
+     * it is left for readers to report.
+     */
     private long adopt(CompressedFile compressed) {
       file.adoptCompressed(compressed.bytes());
       return compressed.summary().lastSequenceNr();

@@ -2,7 +2,9 @@ package io.herald.persistence.journal;
 
 import java.io.IOException;
 
-/** Thrown by the read journal for events that were stored, but that no file of their log has. */
+/**
+ * Thrown by the read journal for events that were stored, but are not in any of their log's files.
+ */
 public final class MissingEventsException extends IOException {
   private static final long serialVersionUID = 1L;
 

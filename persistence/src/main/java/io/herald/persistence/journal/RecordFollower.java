@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Follows the local replica of an event-sourced state, for a {@link Compressor.Policy}. Blocking
- * and not thread-safe.
+ * Reads the events and snapshots of a persistence ID incrementally from the local replica, so that
+ * a {@link Compressor.Policy} can track its state. Blocking and not thread-safe.
  */
 public final class RecordFollower {
   private final EmbeddedStore store;
@@ -44,8 +44,8 @@ public final class RecordFollower {
   }
 
   /**
-   * Reads what was written since the last successful call. Starts with the newest snapshot the
-   * first time, and if unread events are missing.
+   * Reads what was written since the last successful call. On the first call, or if some unread
+   * events no longer exist, starts with the newest snapshot instead.
    *
    * @throws IOException if the log is damaged or the store is closing
    */
@@ -73,11 +73,14 @@ public final class RecordFollower {
       throws IOException {
     var reader = new LogReader(log, after + 1, to);
     while (reader.read((header, body) -> found.add(Stored.of(header, body)))) {
-      // the next chunk
+      // each call adds one chunk of events to found
     }
   }
 
-  /** Returns the sequence number of the snapshot; 0 if there is none. */
+  /**
+   * Adds the newest intact snapshot to {@code found} and returns its sequence number; 0 if there is
+   * none.
+   */
   private long readSnapshot(List<Stored> found) throws IOException {
     for (SnapshotFiles.SnapshotName name : store.snapshots().find(persistenceId, any -> true)) {
       Optional<Stored> intact = store.snapshots().read(persistenceId, name, Stored::of);

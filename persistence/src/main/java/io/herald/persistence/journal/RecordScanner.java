@@ -109,7 +109,7 @@ final class RecordScanner {
     return fits ? candidate : null;
   }
 
-  /** The next position that holds an intact header, or the limit. */
+  /** The position of the next intact header, or the limit if there is none. */
   private long search(long from) throws IOException {
     long at = from;
     while (at + LogRecord.Header.BYTES <= limit) {
@@ -170,8 +170,8 @@ final class RecordScanner {
     }
 
     /**
-     * The index of a position in {@link #bytes}, which then holds at least {@code bytes} bytes
-     * starting at that index; −1 beyond the limit.
+     * Loads {@code bytes} bytes at a file position into the buffer ({@link #bytes}) and returns
+     * their index in it; −1 if they extend beyond the limit.
      */
     int indexOf(long position, int bytes) throws IOException {
       if (position + bytes > limit) {
@@ -198,8 +198,9 @@ final class RecordScanner {
       window = next.isDirect() && window.isDirect() ? own.compact() : next.clear().put(window);
       start = position;
       int wanted = (int) Math.min(Math.max(bytes, windowBytes), limit - position);
-      // Read in steps, because a heap buffer is filled through a native buffer as large as the
-      // read. A compressed file returns one frame at a time, and the next may not be needed.
+      // Read in steps, because the JDK fills a heap buffer through a native buffer as large as the
+      // read. Stop once there are enough bytes: a compressed file returns one frame at a time, and
+      // the next frame may not be needed.
       while (window.position() < bytes) {
         window.limit(Math.min(wanted, window.position() + STEP_BYTES));
         int before = window.position();

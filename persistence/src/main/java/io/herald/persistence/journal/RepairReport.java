@@ -99,7 +99,7 @@ public record RepairReport(
 
   /** Collects the damage found since the store was opened; each damaged region is reported once. */
   static final class Collector {
-    /** Further reports are logged but not retained. */
+    /** Maximum number of reports to retain. Further reports are only logged. */
     static final int KEPT_MAX = 1000;
 
     private static final Logger log = LoggerFactory.getLogger(RepairReport.class);
@@ -125,14 +125,17 @@ public record RepairReport(
       }
       if (!mayBeDeleted(report)) {
         log.warn("Found damaged data: {}", report);
-        if (report.kind() != Kind.TORN_TAIL) { // which is normal after a crash
+        if (report.kind() != Kind.TORN_TAIL) { // a torn tail is normal after a crash
           Incident.DISK_DAMAGE.report();
         }
       }
       damaged.add(report.persistenceId(), report.toSequenceNr(), report.toString());
     }
 
-    /** See {@link EmbeddedStore#reportDamage}. */
+    /**
+     * Whether a missing file may have been deleted on purpose just before a crash; see {@link
+     * EmbeddedStore#reportDamage}.
+     */
     private boolean mayBeDeleted(RepairReport report) {
       return report.kind() == Kind.MISSING_FILE && damaged.isReplicated();
     }

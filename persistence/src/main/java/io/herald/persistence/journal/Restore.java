@@ -23,7 +23,7 @@ import java.util.zip.CheckedInputStream;
 public final class Restore {
   private static final String DAMAGED = "the backup is damaged";
 
-  /** Exists at the mount point of an otherwise empty disk. */
+  /** The directory that exists at the mount point of an otherwise empty disk. */
   private static final String LOST_FOUND = "lost+found";
 
   private static final Storage DISK = new Storage.Disk();
@@ -108,8 +108,8 @@ public final class Restore {
   }
 
   /**
-   * Accepts the leftovers of an interrupted restore, because no node has used them. {@link
-   * DataDirectory} checks that they are Herald's.
+   * Fails unless the directory is empty. Accepts the leftovers of an interrupted restore, because
+   * no node has used them; {@link DataDirectory} checks that they are Herald's.
    */
   private static void checkUnused(Path directory) throws IOException {
     List<String> names =

@@ -12,7 +12,7 @@ import java.nio.file.attribute.FileTime;
  * The file {@code DIR/restored}, whose modification time is the time at which the store was
  * restored from a backup or a replica. Herald's commands create it. After restoring by any other
  * means, the operator must create it, because a node cannot distinguish a restore from a restart.
- * The file is never removed; each partition records that it has seen it.
+ * The file is never removed; instead, each partition records that it has handled the restore.
  */
 public final class RestoreMark {
   public static final String FILE = "restored";

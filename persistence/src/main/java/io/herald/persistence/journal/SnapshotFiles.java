@@ -17,14 +17,17 @@ import java.util.function.Predicate;
 
 /**
  * The snapshots of all persistence IDs, one file each, named {@code SEQNR-TIMESTAMP.snap}. A file
- * holds one record ({@link LogRecord}) and gets its final name only when it is complete and on
+ * contains one record ({@link LogRecord}) and gets its final name only when it is complete and on
  * disk. Blocking; use the store's dispatcher.
  */
 final class SnapshotFiles {
   private static final String SUFFIX = ".snap";
   private static final int STRIPES = 64;
 
-  /** An older snapshot is only read if all newer ones are damaged. */
+  /**
+   * The number of snapshots kept per persistence ID. An older snapshot is read only if all newer
+   * ones are damaged.
+   */
   static final int KEPT_MAX = 8;
 
   private final DataDirectory data;
@@ -159,7 +162,7 @@ final class SnapshotFiles {
     return isIntact ? Optional.of(scanner) : Optional.empty();
   }
 
-  /** Reports a damaged snapshot of this size. */
+  /** Creates the report for a damaged snapshot file of the given size. */
   static RepairReport corrupt(String persistenceId, SnapshotName name, long bytes) {
     long lost = name.sequenceNr();
     return new RepairReport(

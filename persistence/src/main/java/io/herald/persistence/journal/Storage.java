@@ -133,7 +133,7 @@ interface Storage {
     private final CRC32C checksum = new CRC32C();
     private File file;
     private long position;
-    private int checkedTo = UNCHECKED; // in the buffer
+    private int checkedTo = UNCHECKED; // buffer position up to which bytes are checksummed
 
     private WriteBuffer() {}
 
@@ -151,7 +151,7 @@ interface Storage {
       checkedTo = buffer.position();
     }
 
-    /** CRC32C of everything put since the start. */
+    /** Returns the CRC32C of everything put since {@link #startChecksum}. */
     int finishChecksum() {
       check(buffer.position());
       checkedTo = UNCHECKED;
@@ -166,8 +166,8 @@ interface Storage {
     }
 
     /**
-     * Returns the underlying buffer with this many bytes free, which must be less than {@link
-     * #BYTES}.
+     * Returns the underlying buffer with at least this many bytes free, flushing it if necessary.
+     * The count must be less than {@link #BYTES}.
      */
     ByteBuffer room(int bytes) throws IOException {
       if (buffer.remaining() < bytes) {
@@ -222,8 +222,8 @@ interface Storage {
   /** The real disk, accessed through {@link FileChannel}. */
   static final class Disk implements Storage {
     /**
-     * File systems that overwrite data in place. Others may need to allocate space, which fails if
-     * the disk is full.
+     * The file systems on which memory mapping is safe, because they overwrite data in place.
+     * Others may need to allocate space for an overwrite, which fails if the disk is full.
      */
     private static final Set<String> MAPPED_FILE_SYSTEMS = Set.of("ext3", "ext4", "xfs", "tmpfs");
 
@@ -310,7 +310,10 @@ interface Storage {
    * a mapped write would raise a signal. One thread writes at a time.
    */
   static final class MappedFile implements File {
-    /** Two pages. Above this size, a system call is cheaper than the page faults. */
+    /**
+     * The largest write that goes through the mapping: two pages. Above this size, a system call is
+     * cheaper than the page faults.
+     */
     private static final int COPIED_BYTES_MAX = 8192;
 
     private final File file;

@@ -196,7 +196,7 @@ public final class StoreCheck {
 
     private final String persistenceId;
     private final Path directory;
-    private final long expectedSequenceNr; // 0: unknown
+    private final long expectedSequenceNr; // 0 if unknown
 
     LogCheck(String persistenceId, Path directory, long expectedSequenceNr) {
       this.persistenceId = persistenceId;
@@ -210,8 +210,8 @@ public final class StoreCheck {
       long expected = deletedTo() + 1;
       long last = firsts.isEmpty() ? expectedSequenceNr : firsts.get(0) - 1;
       if (expected > 0 && last >= expected) {
-        // whole files are missing: the first file after the deleted events starts too late or does
-        // not exist
+        // Whole files are missing: the first file after the deleted events starts too late or does
+        // not exist.
         report(RepairReport.missingFile(persistenceId, directory, expected - 1, last));
       }
       for (int i = 0; i < firsts.size(); i++) {
@@ -265,7 +265,7 @@ public final class StoreCheck {
         report(RepairReport.corruptIndex(persistenceId, file.path()));
       }
       long next = nextFirst == 0 ? source.summary().lastSequenceNr() + 1 : nextFirst;
-      scan(file, source, source.bytes(), next); // never a torn tail
+      scan(file, source, source.bytes(), next); // a compressed file has no torn tail
     }
 
     private void scan(LogFile file, Storage.File source, long size, long nextFirst)

@@ -15,14 +15,17 @@ import java.util.stream.Stream;
 /**
  * Reads the data that another replica is missing from this store's logs, as {@link StoreChange}s.
  * The other replica describes each of its logs by a {@link Position}, so no state is kept between
- * pages, and a transfer can resume from any node at any time. A compressed file of which the other
- * replica has no events is sent as it is ({@link FileOffer}).
+ * pages, and a transfer can resume from any node at any time. If the other replica has none of the
+ * events in a compressed file, the whole file is sent as is ({@link FileOffer}).
  *
  * <p>The store may change while it is read. The other replica may then contain parts of later
  * changes; it converges when it applies those changes in order. All methods block.
  */
 public final class StoreCopy {
-  /** The size of the first page. A page ends with the first change that exceeds its size. */
+  /**
+   * The size limit of a transfer's first page. A page ends with the change that makes it reach its
+   * limit.
+   */
   public static final int PAGE_BYTES = 2 << 20;
 
   private final EmbeddedStore store;
@@ -60,10 +63,10 @@ public final class StoreCopy {
   /**
    * Progress through the requested logs after a page.
    *
-   * @param completed the number of leading logs that are complete after this page
-   * @param next the position of the following log, if the page ends inside it
-   * @param hasDiverged whether the following log is not a prefix of this store's log, in which case
-   *     the other replica must replace it
+   * @param completed how many logs, from the start of the request, are complete after this page
+   * @param next the position in the first incomplete log, if the page ends inside it
+   * @param hasDiverged whether the other replica's copy of the first incomplete log is not a prefix
+   *     of this store's log, in which case the other replica must replace it
    * @param file the file that follows {@code next}, if it is compressed
    */
   public record Progress(
@@ -147,7 +150,7 @@ public final class StoreCopy {
     EventLog log = open(store, end.persistenceId());
     try (Storage.File file =
         log.context().storage().open(log.directory().resolve(LogFile.name(first)))) {
-      // Checked once the file is open, because a purged log's successor reuses the name.
+      // Check after opening the file, because a log that is purged and re-created reuses the name.
       boolean isSame = fingerprint(log, end.highest()) == end.fingerprint();
       long left = isSame ? Math.max(0, file.bytes() - offset) : 0;
       var part = ByteBuffer.allocate((int) Math.min(pageBytes, left));
@@ -182,7 +185,10 @@ public final class StoreCopy {
     return Progress.of(positions.size(), Optional.empty(), false);
   }
 
-  /** The first compressed file that has neither deleted events nor any that the replica has. */
+  /**
+   * The first compressed file that contains only events that are not deleted and that the other
+   * replica lacks.
+   */
   private static Optional<FileOffer> nextFile(Position theirs, EventLog log) throws IOException {
     EventLog.View view = log.view();
     for (LogFile file : view.files()) {
@@ -209,7 +215,7 @@ public final class StoreCopy {
           ? Optional.of(compressed.summary())
           : Optional.empty();
     } catch (IOException deletedOrDamaged) {
-      return Optional.empty(); // reading its events shows which
+      return Optional.empty(); // reading its events will show whether it is deleted or damaged
     }
   }
 
@@ -222,8 +228,10 @@ public final class StoreCopy {
   }
 
   /**
-   * Events that this store has deleted are not checked, because the replica will also delete them.
-   * A replica that has deleted more has replayed a deletion from before the log was purged.
+   * Whether the other replica's log is a prefix of this store's log. Events that this store has
+   * deleted are not checked, because the replica will also delete them. If the replica has deleted
+   * more than this store, it has replayed a deletion from before the log was purged, so it has
+   * diverged.
    */
   private static boolean isPrefix(Position theirs, EventLog log) throws IOException {
     long deletedTo = log.view().deletedTo();
@@ -233,7 +241,7 @@ public final class StoreCopy {
             && theirs.fingerprint() == fingerprint(log, theirs.highest()));
   }
 
-  /** Returns 0 if the log has no such event. */
+  /** The fingerprint of an event; 0 if the log has no such event. */
   private static long fingerprint(EventLog log, long sequenceNr) throws IOException {
     long[] found = {0};
     var reader = new LogReader(log, sequenceNr, sequenceNr);
@@ -243,12 +251,12 @@ public final class StoreCopy {
           return false;
         };
     while (reader.read(sink)) {
-      // the next chunk
+      // keep reading until the sink receives the event or the range ends
     }
     return found[0];
   }
 
-  /** Never 0. */
+  /** Combines an event's timestamp and checksum. The result is never 0, which means "no event". */
   private static long fingerprint(LogRecord.Header header) {
     long both = header.timestamp() << Integer.SIZE | Integer.toUnsignedLong(header.bodyChecksum());
     return both | Long.MIN_VALUE;
@@ -298,7 +306,7 @@ public final class StoreCopy {
               (header, body) -> StoreChange.saveSnapshot(id, event(header, body), name.timestamp()))
           .ifPresent(this::add);
     } catch (NoSuchFileException deleted) {
-      return; // deleted in the meantime, so a later change will supply a newer one
+      return; // deleted in the meantime, so a later change will supply a newer snapshot
     }
   }
 
@@ -307,13 +315,13 @@ public final class StoreCopy {
     long deletedTo = log.view().deletedTo();
     var events = new Events(theirs);
     if (theirs.highest() < deletedTo) {
-      // Keeps sequence numbers from being reused. It shares an atomic write with the events after
-      // it, because the deletion may have ended inside one.
+      // The filler keeps the deleted sequence numbers from being reused. It shares an atomic write
+      // with the following events, because the deletion may have ended inside an atomic write.
       events.write.add(filler(deletedTo));
     }
     var reader = new LogReader(log, theirs.highest() + 1, to);
     while (reader.read(events)) {
-      // the next chunk
+      // each call adds one chunk of events to the page
     }
     if (events.highest < deletedTo) {
       add(StoreChange.write(new LogRecord.Batch(id, List.of(List.of(filler(deletedTo))))));
@@ -362,7 +370,9 @@ public final class StoreCopy {
         sequenceNr, 0, 0, LogRecord.Header.FILLER, names, new ByteBuffer[] {ByteBuffer.wrap(none)});
   }
 
-  /** Copies the body, because its buffer is reused. */
+  /**
+   * Converts a stored record to a LogRecord. Copies the body, because the reader reuses its buffer.
+   */
   private static LogRecord event(LogRecord.Header header, ByteBuffer body) {
     var record = ByteBuffer.allocate(header.recordBytes());
     header.encode(record, 0);

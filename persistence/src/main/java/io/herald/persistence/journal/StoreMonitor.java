@@ -27,12 +27,18 @@ import org.slf4j.LoggerFactory;
 final class StoreMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StoreMonitor.class);
 
-  /** Longer than any operation takes on a disk that is merely busy. */
+  /**
+   * An operation that takes this long counts as a stall. No operation does on a disk that is merely
+   * busy.
+   */
   private static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
   private static final Duration STALL_LOG_INTERVAL = Duration.ofMinutes(1);
 
-  /** On a full disk, thousands of writes fail per second, interspersed with some that succeed. */
+  /**
+   * Rate-limits the log: on a full disk, thousands of writes fail per second, interspersed with
+   * some that succeed.
+   */
   private static final Duration FAILURE_LOG_INTERVAL = Duration.ofSeconds(10);
 
   private record Operation(String name, Path path, long begun) {}
@@ -47,7 +53,7 @@ final class StoreMonitor implements AutoCloseable {
   private volatile StoreHealth lastWrite = new StoreHealth(true, "OK", NodeClock.instant());
   private boolean isFailing; // the state that was last logged
   private long failedNanos;
-  private Set<Operation> seen = Set.of(); // running at the last check
+  private Set<Operation> seen = Set.of(); // the operations that were running at the last check
   private final LogLimit failureLog = new LogLimit(FAILURE_LOG_INTERVAL);
 
   StoreMonitor(Storage storage, Path directory) {
@@ -120,7 +126,7 @@ final class StoreMonitor implements AutoCloseable {
     Operation before = stalled;
     Operation oldest =
         running.values().stream()
-            .filter(seen::contains) // otherwise, the whole process may have been paused
+            .filter(seen::contains) // seen twice, to rule out a pause of the whole process
             .filter(operation -> now - operation.begun() >= STALL_THRESHOLD.toNanos())
             .max(Comparator.comparingLong(operation -> now - operation.begun()))
             .orElse(null);

@@ -9,7 +9,10 @@ import java.nio.ByteBuffer;
  * damage, and it reads nothing beyond the current record.
  */
 final class StrictRecords {
-  /** A heap buffer is filled through a native buffer as large as the read. */
+  /**
+   * The size limit of one read, because the JDK fills a heap buffer through a native buffer as
+   * large as the read.
+   */
   private static final int STEP_BYTES = 256 * 1024;
 
   private final Storage.File file;

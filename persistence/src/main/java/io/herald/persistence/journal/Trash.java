@@ -17,11 +17,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Removes the directories of a persistence ID atomically, even if the process crashes: it writes an
- * intent, moves the directories to the trash, removes the intent and empties the trash. An ID
- * without snapshots has only one directory, so moving it is enough. That needs no space, so it also
- * works on a full disk.
+ * intent file, moves the directories to the trash, removes the intent file and empties the trash.
+ * An ID without snapshots has only one directory, so moving it is enough. That needs no space, so
+ * it also works on a full disk.
  *
- * @param unfinished the entry of each name whose removal has failed, for its retry; thread-safe
+ * @param unfinished maps each name whose removal has failed to its trash entry, which the retry
+ *     cleans up; thread-safe
  * @param leftovers temporary entries that could not be deleted; thread-safe
  */
 record Trash(
@@ -36,7 +37,8 @@ record Trash(
       if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
           && FileStatus.isRegularFile(intent, LinkOption.NOFOLLOW_LINKS)) {
         String name = Files.readString(intent, StandardCharsets.US_ASCII);
-        // An incomplete intent has moved nothing. A path could lead out of the data directory.
+        // Ignore an incomplete intent file, because nothing has been moved yet. Also ignore one
+        // that contains a path, which could lead out of the data directory.
         if (name.matches("(?!\\.+\n)[^/\\s\0]+\n")) {
           log.info("Finishing an interrupted deletion: {}", name.strip());
           move(entry, name.strip());
@@ -117,8 +119,8 @@ record Trash(
   }
 
   /**
-   * Removes the intent file, because the name remains in use and a later startup would delete new
-   * data.
+   * Rolls back a failed removal. The intent file must be deleted, because the name remains in use
+   * and a later startup would otherwise delete new data.
    */
   private void undo(Path entry, String name, IOException cause) {
     try {

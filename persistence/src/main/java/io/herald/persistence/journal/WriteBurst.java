@@ -5,8 +5,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * Detects a burst: a store takes in more than 4 MiB a second. Below that, compression needs only a
- * few percent of a core. Thread-safe.
+ * Detects a burst, in which more than 4 MiB per second are written to a store. Below that rate,
+ * compression needs only a few percent of a core. Thread-safe.
  */
 final class WriteBurst {
   static final long BYTES_PER_SECOND = 4 << 20;
@@ -31,7 +31,7 @@ final class WriteBurst {
   }
 
   private synchronized void measure() {
-    if (bytes.get() >= BYTES_PER_SECOND) { // unless another thread came first
+    if (bytes.get() >= BYTES_PER_SECOND) { // another thread may have just reset the count
       long now = nanos.getAsLong();
       if (now - measuredNanos < bytes.getAndSet(0) / BYTES_PER_SECOND * SECOND_NANOS) {
         endNanos = now + SECOND_NANOS;

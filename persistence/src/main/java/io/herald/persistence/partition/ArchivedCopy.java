@@ -3,21 +3,25 @@ package io.herald.persistence.partition;
 import io.herald.persistence.cursor.OffsetRanges;
 
 /**
- * The object in the archive that contains a sealed segment. Its key is derived from these numbers,
- * because tens of thousands of keys would not fit in a manifest's snapshot.
+ * The object in the archive that contains a sealed segment. Its key is derived from these numbers
+ * instead of being stored, because tens of thousands of keys would not fit in a manifest's
+ * snapshot.
  *
  * @param owner identifies the node or cluster that uploaded the object, and may delete it
- * @param attempt a random number for each upload
- * @param bytes the object's size, which is compressed; 0 if the segment is not archived
- * @param isEvicted whether the local copy has been deleted. It is recorded afterwards, so the local
- *     copy of any archived segment may be missing
+ * @param attempt a random number that identifies the upload
+ * @param bytes the object's compressed size; 0 if the segment is not archived
+ * @param isEvicted whether the local copy has been deleted. The flag is set after the deletion, so
+ *     the local copy of any archived segment may be missing
  * @param archiveId the ID of the archive that the object was uploaded to; 0 if unknown
- * @param loss the part that an operator has declared lost, of the object or, if the segment is not
- *     archived, of the local copy
+ * @param loss the part of the object that an operator has declared lost; if the segment is not
+ *     archived, the lost part of the local copy
  */
 public record ArchivedCopy(
     long owner, long attempt, long bytes, boolean isEvicted, int archiveId, Loss loss) {
-  /** An ID takes three bytes for each segment in a snapshot, which must fit in a Raft entry. */
+  /**
+   * The largest archive ID. It fits in three bytes, because a snapshot stores it for each segment
+   * and must fit in a Raft entry.
+   */
   public static final int ARCHIVE_ID_MAX = (1 << 20) - 1;
 
   public static final ArchivedCopy NONE = new ArchivedCopy(0, 0, 0, false, 0);
@@ -78,7 +82,9 @@ public record ArchivedCopy(
     return new ArchivedCopy(owner, attempt, bytes, isEvicted, archiveId, loss.plus(more));
   }
 
-  /** The same segment in another object. */
+  /**
+   * A copy that refers to another archive object, and keeps this copy's eviction state and loss.
+   */
   public ArchivedCopy movedTo(ArchivedCopy object) {
     return new ArchivedCopy(
         object.owner, object.attempt, object.bytes, isEvicted, object.archiveId, loss);

@@ -25,7 +25,7 @@ public final class KeyLog {
    */
   public static final Codec<KeyLog> CODEC = new Codec<>(KeyLog::write, KeyLog::read, EMPTY);
 
-  private static final int LONGS = 4; // offset, milliseconds, key
+  private static final int LONGS = 4; // per entry: offset, milliseconds, and two for the key
   private static final int CAPACITY_MIN = 16;
 
   private final Shared shared;
@@ -148,7 +148,7 @@ public final class KeyLog {
     return new KeyLog(smaller, 0, size);
   }
 
-  private static final int KEY_BYTES = 18; // at least
+  private static final int KEY_BYTES = 18; // minimum encoded size of an entry
 
   private static void write(KeyLog keys, VarintWriter out) {
     out.unsigned(keys.size());

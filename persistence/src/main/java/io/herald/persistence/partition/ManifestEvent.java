@@ -39,10 +39,11 @@ public sealed interface ManifestEvent {
 
   /**
    * The segments from {@code baseOffset} to {@code endOffset} were compacted into segment {@code
-   * segment}, which replaces them and contains only the messages that channels still need; 0 if
-   * none are needed, which is how every deletion begins.
+   * segment}, which replaces them and contains only the messages that channels still need. If no
+   * message is needed, {@code segment} is 0 and nothing replaces them; every deletion of segments
+   * begins with such an event.
    *
-   * @param count number of messages in that segment
+   * @param count number of messages in the new segment
    */
   record SegmentsCarriedOver(
       long baseOffset,
@@ -75,8 +76,8 @@ public sealed interface ManifestEvent {
   record SegmentUnarchived(long segment, long baseOffset, long attempt) implements ManifestEvent {}
 
   /**
-   * An operator has declared a part or all of a segment lost, so readers and channels skip it. Has
-   * no effect if the segment has another object by now.
+   * An operator has declared a part or all of a segment lost, so readers and channels skip those
+   * messages. Has no effect if the segment has been uploaded again since.
    */
   record MessagesLost(long segment, long baseOffset, long attempt, ArchivedCopy.Loss loss)
       implements ManifestEvent {}
@@ -100,7 +101,10 @@ public sealed interface ManifestEvent {
 
   /** A channel was deleted; {@code revision} is as in {@link ChannelOpened}. */
   record ChannelClosed(ChannelName channel, long revision) implements ManifestEvent {
-    /** Follows once the channel's cursor and trace events have been deleted too. */
+    /**
+     * The second event for a deleted channel, written once its cursor and trace events have been
+     * deleted too.
+     */
     public static ChannelClosed purged(ChannelName channel) {
       return new ChannelClosed(channel, 0);
     }

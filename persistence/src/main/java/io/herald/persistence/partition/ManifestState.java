@@ -69,15 +69,14 @@ public record ManifestState(
           Map.of());
 
   /**
-   * The number of newest segments that keep their full index, which takes 4 KiB of heap for 64 MiB.
-   * With full indexes, a snapshot of 10,000 segments would not fit in a Raft entry.
+   * The number of newest segments that keep their full index, which takes 4 KiB of heap per 64 MiB
+   * of messages. With full indexes, a snapshot of 10,000 segments would not fit in a Raft entry.
    */
   private static final int FULLY_INDEXED_SEGMENTS = 1024;
 
   /** The number of frame bytes between the index entries of older segments. */
   private static final long COARSE_INDEX_BYTES = 8L << 20;
 
-  /** Whether the partition has been created. */
   public boolean exists() {
     return firstOffset >= 0;
   }
@@ -237,7 +236,7 @@ public record ManifestState(
       Map<ChannelName, Long> more = new TreeMap<>(channels);
       more.put(opened.channel(), opened.startOffset());
       Map<ChannelName, Long> stillClosed = new TreeMap<>(closed);
-      stillClosed.remove(opened.channel()); // it opens only after its predecessor is purged
+      stillClosed.remove(opened.channel()); // a channel reopens only after its old data is purged
       return withChannels(more, stillClosed, Math.max(revision, opened.revision()));
     }
     if (event instanceof ChannelClosed closing) {
@@ -352,7 +351,7 @@ public record ManifestState(
   }
 
   private static List<Segment> without(List<Segment> all, SegmentDeleted deleted) {
-    for (int n = 0; n < all.size(); n++) { // usually the first
+    for (int n = 0; n < all.size(); n++) { // the deleted segment is usually the first
       if (all.get(n).number() == deleted.segment()) {
         List<Segment> fewer = new ArrayList<>(all);
         fewer.remove(n);

@@ -12,7 +12,7 @@ import java.util.Arrays;
 public final class OffsetIndex {
   public static final OffsetIndex EMPTY = new OffsetIndex(new long[0], new long[0]);
 
-  /** {@code count { offset - previous offset sequenceNr - previous sequenceNr }}. */
+  /** Wire format: {@code count { offset - previous offset, sequenceNr - previous sequenceNr }}. */
   public static final Codec<OffsetIndex> CODEC =
       new Codec<>(OffsetIndex::write, OffsetIndex::read, EMPTY);
 
@@ -66,7 +66,7 @@ public final class OffsetIndex {
     return new OffsetIndex(fewerOffsets, fewerSequenceNrs);
   }
 
-  /** A sequence number at or before the event that holds {@code offset}. */
+  /** A sequence number at or before the event that contains {@code offset}. */
   public long floorSequenceNr(long offset) {
     int found = Arrays.binarySearch(offsets, offset);
     int entry = found >= 0 ? found : -found - 2;

@@ -54,7 +54,6 @@ public record Segment(
     this(number, baseOffset, endOffset, bytes, sealedAtMillis, index, 0);
   }
 
-  /** Creates an open segment. */
   public static Segment open(long number, long baseOffset) {
     return new Segment(number, baseOffset, Long.MAX_VALUE, 0, 0, OffsetIndex.EMPTY);
   }
@@ -81,12 +80,11 @@ public record Segment(
     return archived.isEvicted();
   }
 
-  /** Whether the archive should have an object, of which at least a part can be read. */
+  /** Whether the segment is archived and its object has not been declared entirely lost. */
   public boolean hasObject() {
     return isArchived() && !archived.loss().isTotal();
   }
 
-  /** This segment with another copy in the archive. */
   public Segment with(ArchivedCopy copy) {
     return new Segment(
         number, baseOffset, endOffset, bytes, sealedAtMillis, index, carriedCount, copy);

@@ -52,7 +52,7 @@ public record SegmentState(
   /** The number of frame bytes between index entries. */
   private static final long INDEX_BYTES = 256 * 1024;
 
-  /** Approximate limit on the data that is recovered from events instead of a snapshot. */
+  /** The number of frame bytes between snapshots, which limits how much a recovery must replay. */
   private static final long SNAPSHOT_BYTES = 8L * 1024 * 1024;
 
   /** The state after {@code event}, which has this sequence number. */
@@ -84,7 +84,7 @@ public record SegmentState(
   }
 
   /**
-   * Messages that were stored together: the only event of a segment.
+   * A batch of messages that were stored together. This is the only event type in a segment.
    *
    * @param batch at least one message
    */
@@ -300,9 +300,9 @@ public record SegmentState(
        * </pre>
        */
       static final class BatchMetadataCodec {
-        private static final int RUN_BYTES = 2; // at least
-        private static final int KEY_BYTES = 17; // at least
-        private static final int HEADERS_BYTES = 2; // at least
+        private static final int RUN_BYTES = 2; // minimum encoded size
+        private static final int KEY_BYTES = 17; // minimum encoded size
+        private static final int HEADERS_BYTES = 2; // minimum encoded size
 
         private BatchMetadataCodec() {}
 
@@ -360,7 +360,7 @@ public record SegmentState(
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {
-          if (publishers.runCount() == 1) { // as in a batch with a single append
+          if (publishers.runCount() == 1) { // fast path, e.g., for a single append
             out.unsigned(1);
             out.text(publishers.address(0));
             out.unsigned(1);

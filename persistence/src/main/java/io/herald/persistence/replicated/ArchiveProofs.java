@@ -7,13 +7,13 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The archive proofs in the statuses of the other nodes. Reads no clock: callers pass monotonic
- * nanoseconds. Thread-safe.
+ * Tracks the archive proofs that the other nodes report in their statuses. A proof shows which
+ * archive a node can read. Reads no clock: callers pass monotonic nanoseconds. Thread-safe.
  */
 final class ArchiveProofs {
   /**
-   * A node that is silent for this long counts as down. The nodes that respond are a quorum, and
-   * they are enough for an eviction, as they are for a write.
+   * A node that has not responded for this long counts as down, and evictions no longer wait for
+   * its proof. As with a write, the quorum of responding nodes is sufficient.
    */
   static final Duration DOWN_AFTER = Duration.ofSeconds(20);
 
@@ -25,7 +25,9 @@ final class ArchiveProofs {
     reports.put(node, new Report(proof, nanos));
   }
 
-  /** The proofs of those nodes that are not down; a new node starts with an empty one. */
+  /**
+   * The proofs of the given nodes that are not down. A new node's proof is empty until it reports.
+   */
   synchronized Map<Endpoint, String> of(Collection<Endpoint> nodes, long nanos) {
     reports.keySet().retainAll(nodes);
     Map<Endpoint, String> proofs = new HashMap<>();

@@ -9,7 +9,8 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Counts the nodes that this one has contact with, for the {@link LeaderRanking}. One thread calls
+ * Tracks this node's contacts: the nodes that it reliably reaches on both the Raft port and the
+ * cluster port. The {@link LeaderRanking} prefers leaders with more contacts. One thread calls
  * {@link #update}; the other methods are thread-safe.
  */
 final class Contacts {
@@ -36,7 +37,7 @@ final class Contacts {
     isStarting = false;
   }
 
-  /** Whether this node counts no contacts yet, because it cannot run topics. */
+  /** Whether this node is still starting. It cannot run topics yet, so it reports no contacts. */
   boolean isStarting() {
     return isStarting;
   }
@@ -82,7 +83,7 @@ final class Contacts {
     return reported().getOrDefault(node, 0) >= count();
   }
 
-  /** The counts of this node and of the nodes that respond. */
+  /** The number of contacts of this node and of each responding node. */
   Map<Endpoint, Integer> counts() {
     Map<Endpoint, Integer> all = new HashMap<>(reported());
     all.put(self, count());

@@ -20,13 +20,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes the {@link Assignment} while this node leads the metadata group. It keeps no durable
- * state, so any successor continues from the map. Thread-safe.
+ * Updates the {@link Assignment} of replicas to nodes while this node leads the metadata group. The
+ * controller has no durable state apart from the cluster map, so the next leader can continue its
+ * work. Thread-safe.
  */
 final class Controller {
   private static final Logger LOG = LoggerFactory.getLogger(Controller.class);
 
-  /** Nodes are often added or removed together, so rebalancing waits this long for the next one. */
+  /**
+   * Rebalancing waits until the set of responding nodes has been unchanged for this long, because
+   * nodes are often added or removed together.
+   */
   private static final long CALM_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private static final long COMMIT_SECONDS = 10;
@@ -35,13 +39,12 @@ final class Controller {
   private final GroupMembership members;
   private final Supplier<Survey> survey;
 
-  // Guarded by this.
-  private long term; // in which this node has last asked all others
+  // The following fields are guarded by this object's lock.
+  private long term; // the last leader term in which this node polled all nodes
   private Set<Endpoint> responding = Set.of();
   private long changedNanos;
   private List<String> warnings = List.of();
 
-  /** Creates an instance that takes surveys of all nodes from a supplier. */
   Controller(GroupMembership members, Supplier<Survey> survey) {
     this.replaceAfter = members.settings().replaceAfter();
     this.members = members;
@@ -57,7 +60,7 @@ final class Controller {
     return !members.groups().isEmpty() && group().leadingTerm() > 0;
   }
 
-  /** What the controller would do now, except for balancing. Any node can tell. Does not block. */
+  /** The controller's next plan, excluding rebalancing. Works on any node, and does not block. */
   Placement.Plan plan(Survey all) {
     return plan(all, false);
   }
@@ -98,7 +101,10 @@ final class Controller {
     commit(all.map(), rule.apply(all));
   }
 
-  /** Fixes the term before the map is read. Until now, this node has polled most others rarely. */
+  /**
+   * Records the leader term, which must happen before the map is read. In a new term, it first
+   * polls all nodes, because a node that is not the controller polls most of them only rarely.
+   */
   private void begin() throws IOException {
     long now = group().leadingTerm();
     if (now == 0) {

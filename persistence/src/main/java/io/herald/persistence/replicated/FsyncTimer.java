@@ -9,10 +9,10 @@ import java.util.function.Function;
 import java.util.function.LongConsumer;
 
 /**
- * Measures how long Raft logs wait for an fsync, which Ratis does not report. A sample notes the
- * logs with unsynced entries, and waits until each has made progress. It counts its own short
- * sleeps instead of reading a clock, so a paused or starved process does not look like a slow disk.
- * Not thread-safe.
+ * Measures how long Raft logs wait for an fsync, which Ratis does not report. Each sample finds the
+ * logs with unsynced entries, and waits until all of them have made progress. The timer adds up its
+ * short sleeps instead of reading a clock, so a paused or starved process does not look like a slow
+ * disk. Not thread-safe.
  *
  * @param <L> a log
  */
@@ -26,7 +26,7 @@ final class FsyncTimer<L> {
   private final LongConsumer sleep;
   private final Map<L, OptionalLong> awaited = new HashMap<>();
 
-  /** Covers at least a second, because a sample may fall between two writes. */
+  /** The latest samples. They span at least a second, because one sample may miss all writes. */
   private final long[] recentMillis = new long[4];
 
   private int latest; // an index into recentMillis

@@ -49,7 +49,9 @@ record GroupMembership(
     return identity.current().self();
   }
 
-  /** All registered nodes, reachable or not; until there are any, the members of the groups. */
+  /**
+   * All registered nodes, reachable or not. If none is registered yet, the members of the groups.
+   */
   List<Endpoint> nodes() {
     List<Assignment.Node> registered =
         identity.current().map().map(ClusterMap::nodes).orElse(List.of());
@@ -58,7 +60,7 @@ record GroupMembership(
         : registered.stream().map(Assignment.Node::address).toList();
   }
 
-  /** The other nodes that share a group with this one, or will. */
+  /** The other nodes that share a group with this node, now or according to the assignment. */
   Set<Endpoint> neighbors() {
     Set<Endpoint> all = new HashSet<>();
     for (LocalReplica group : groups) {
@@ -102,11 +104,11 @@ record GroupMembership(
     return all;
   }
 
-  /** Queries the leader, falling back to any other member that responds. */
+  /** Fetches a group's persistence IDs from its leader, or else from any member that responds. */
   private List<String> idsElsewhere(LocalReplica group) throws IOException {
     var silent = new IOException("no replica of one of the Raft groups is responding");
     List<GroupStatus> known = parts(statuses.trusted(), group);
-    if (known.isEmpty()) { // old statuses must not justify omitting a group
+    if (known.isEmpty()) { // poll again, so that stale statuses cannot hide a group
       known = parts(statuses.fetch(identity.map().assignment().of(group.number())), group);
     }
     Stream<RaftMember> members =
@@ -126,7 +128,9 @@ record GroupMembership(
     throw silent;
   }
 
-  /** Whether a group was recovered on a responsive node, which is about to report its replica. */
+  /**
+   * Whether a recovery is restarting a group on a live node, which will soon report its replica.
+   */
   private boolean isRestarting(LocalReplica group) {
     ClusterMap.Group latest = identity.map().group(group.number());
     RaftMember founder = latest.founders().get(0);
@@ -150,8 +154,8 @@ record GroupMembership(
   }
 
   /**
-   * Whether a node may start although a group has no leader. With three nodes, all groups have the
-   * same members.
+   * Whether a group has no leader but this node may start without it. That requires more than three
+   * nodes, because otherwise all groups have the same members.
    */
   private boolean canWait(LocalReplica group) {
     return !group.hasLeader() && hasSpareNodes();
@@ -161,7 +165,10 @@ record GroupMembership(
     return nodes().size() > Placement.REPLICATION_FACTOR;
   }
 
-  /** A new node need not wait for replicas that are merely moving to it. */
+  /**
+   * This node's startup progress in a group. Startup does not wait for replicas that are moving
+   * here.
+   */
   StartupProgress.Group progress(LocalReplica group) {
     boolean isKnown =
         identity.map().hasRegistered(self())
@@ -181,7 +188,7 @@ record GroupMembership(
     }
   }
 
-  /** Takes the next step in each group. A failure in one does not affect the others. */
+  /** Advances each local replica toward its target state. A failure affects only that group. */
   void update() {
     for (LocalReplica group : groups) {
       try {
@@ -189,7 +196,8 @@ record GroupMembership(
           group.succeed();
         }
         DiskIdentity own = identity.current();
-        // A disk that was named as lost may have the only copy of the newest entries.
+        // Keep the replica if this disk was declared lost: it may have the only copy
+        // of the newest entries.
         if (own.superseded(group.number()) && own.rejection().isEmpty() && !group.isJoined()) {
           Detachment.release(store, settings.directory(), identity, group.number());
         }
@@ -215,7 +223,10 @@ record GroupMembership(
     }
   }
 
-  /** A surplus member removes itself. The leader does so only if it does not respond. */
+  /**
+   * Removes a member that is no longer assigned to the group. Such a member normally removes
+   * itself; the leader removes it only if it does not respond.
+   */
   private void removeSurplus(LocalReplica group) throws IOException {
     List<Endpoint> assigned = identity.map().assignment().of(group.number());
     List<RaftMember> members = group.members();

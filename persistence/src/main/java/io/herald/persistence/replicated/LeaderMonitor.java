@@ -32,7 +32,10 @@ final class LeaderMonitor {
   /** An fsync that takes this long while other members are faster counts as a disk failure. */
   private static final long STALLED_MILLIS = 2000;
 
-  /** A node counts as slow for this many rounds afterward, because it may only have been idle. */
+  /**
+   * A slow node remains marked as slow for this many rounds, because good measurements may only
+   * mean that it is idle.
+   */
   private static final int RECOVERY_ROUNDS = 60;
 
   private final Endpoint self;
@@ -46,7 +49,7 @@ final class LeaderMonitor {
           millis -> LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(millis)));
   private final Map<Integer, Group> byNumber = new HashMap<>();
   private long roundNanos = System.nanoTime();
-  private int slowRounds; // until this node has recovered
+  private int slowRounds; // rounds left until this node no longer counts as slow
 
   /** How this node compares with the other members of one group, as of the last round. */
   private static final class Group {
@@ -109,7 +112,10 @@ final class LeaderMonitor {
     probes.round(self, peers, Collections.max(requests));
   }
 
-  /** Returns what the other nodes must measure for the next round. */
+  /**
+   * Compares this node with a group's other members, and transfers leadership if one is clearly
+   * better. Returns what the other nodes must measure for the next round.
+   */
   private Request rank(LocalReplica replica, Map<Endpoint, Standing> standings, long fsyncMillis) {
     Group group = byNumber.computeIfAbsent(replica.number(), first -> new Group());
     Standing own = standings.remove(self);

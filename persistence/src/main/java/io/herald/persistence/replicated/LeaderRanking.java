@@ -18,13 +18,22 @@ import java.util.OptionalLong;
  * so a pause of this node does not count. Not thread-safe.
  */
 final class LeaderRanking {
-  /** Outlasts a periodic sync of the store, and the time until all nodes notice a failure. */
+  /**
+   * The consecutive rounds in which a member must be better. This is longer than a periodic sync of
+   * the store, and longer than it takes all nodes to notice a failure.
+   */
   static final int ROUNDS_MIN = 6;
 
-  /** A loading node waits this many times as long, because its successor would have to load too. */
+  /**
+   * A node that is still loading its topics waits this many times as long, because the next leader
+   * would have to load them too.
+   */
   private static final int LOADING_FACTOR = 3;
 
-  /** A transfer restarts the group's topics, so it must gain this factor and this margin. */
+  /**
+   * A member counts as faster only if it wins by this factor plus {@code SLOWER_MILLIS}, because a
+   * transfer restarts the group's topics.
+   */
   private static final int SLOWER_FACTOR = 3;
 
   private static final int SLOWER_MILLIS = 50;

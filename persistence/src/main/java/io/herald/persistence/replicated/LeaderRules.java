@@ -13,9 +13,9 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Turns this node's terms as the leader of one Raft group into ownerships. The group accepts
- * changes exactly while there is an ownership. These rules use neither Ratis nor a clock, and all
- * calls must be made on the given executor.
+ * Grants an {@code Ownership} for each term in which this node leads one Raft group. The group
+ * accepts changes only while that ownership lasts. This class uses neither Ratis nor a clock, and
+ * all calls must be made on the given executor.
  *
  * <pre>
  *            leads, and topics have stopped             transfer
@@ -31,10 +31,10 @@ final class LeaderRules {
   private final ProposalQueue queue;
   private final LongSupplier recoveredMillis;
   private final Executor thread;
-  private Listener listener; // null until there is one
+  private Listener listener; // null until listen() is called
   private long epoch; // 0 unless this node leads
-  private Term ownership; // null if there is none
-  private boolean isElected; // the listener has been told so, and has not been told to resign
+  private Term ownership; // null while this node accepts no changes for the group
+  private boolean isElected; // true between the listener's elected() and resigned()
   private CompletableFuture<?> stopped = CompletableFuture.completedFuture(null);
   private boolean isTransferring;
 
@@ -145,7 +145,9 @@ final class LeaderRules {
     }
   }
 
-  /** The ownership ends first, so that a writer knows why its write has failed. */
+  /**
+   * Invalidates the ownership before closing the queue, so that writers can tell why they failed.
+   */
   private void endOwnership() {
     if (ownership != null) {
       ownership.isLost().set(true);

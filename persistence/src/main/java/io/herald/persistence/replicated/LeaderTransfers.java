@@ -18,7 +18,10 @@ import java.util.List;
  */
 record LeaderTransfers(
     Endpoint self, RaftLeadership leadership, Contacts contacts, RaftConnections connections) {
-  /** Does not block, although a transfer takes seconds if the disk is stalled. */
+  /**
+   * Transfers leadership if the local replica is slow or unfit. The transfer runs in the
+   * background, because it takes seconds if the disk is stalled.
+   */
   void resignIfUnfit(LocalReplica replica) {
     ReplicaGroup group = replica.group();
     Fitness fitness = group.fitness();
@@ -26,23 +29,25 @@ record LeaderTransfers(
     if (fitness != Fitness.FIT
         && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
       String reason = group.handicap();
-      // Two slow nodes must not pass leadership back and forth.
+      // Only an unfit node accepts a slow successor, or two slow nodes would take turns.
       var unused = connections.async(() -> resign(replica, fitness == Fitness.UNFIT, reason));
     }
   }
 
-  /** Transfers a group to its preferred leader; returns false if that is worth trying again. */
+  /** Transfers a group to its preferred leader. Returns false if the caller should retry later. */
   boolean balance(LocalReplica group, List<LocalReplica> all) throws IOException {
     RaftMember preferred = preferredLeader(group, all);
     return preferred.node().equals(self)
         || !contacts.isAsWellConnected(preferred.node())
-        || (!group.group().isAddingMember() // balancing can wait for a copy
+        || (!group.group().isAddingMember() // do not interrupt a new member's catch-up
             && leadership.tryTransfer(
                 group.number(), List.of(preferred), false, "that balances the leaders"))
         || !group.group().isResponsive(preferred);
   }
 
-  /** Every node computes the same leaders, and each gets about equally many. */
+  /**
+   * Chooses a group's leader so that leaders are spread evenly. All nodes compute the same result.
+   */
   private static RaftMember preferredLeader(LocalReplica group, List<LocalReplica> all) {
     List<RaftMember> leaders = new ArrayList<>();
     for (int number = all.size() - 1; number >= group.number(); number--) {
@@ -61,7 +66,7 @@ record LeaderTransfers(
    * Transfers a group to a better member, if this node leads it. Does not block.
    *
    * @param better see {@link LeaderRanking#onRound}
-   * @param advantage completes "because", for the log
+   * @param advantage the text that follows "because" in the log message
    */
   void yieldTo(LocalReplica group, List<Endpoint> better, String advantage) {
     if (group.leads()) {
@@ -81,7 +86,7 @@ record LeaderTransfers(
     }
   }
 
-  /** Blocks during the transfer. */
+  /** Transfers leadership if the local replica is damaged. Blocks during the transfer. */
   void resignIfDamaged(LocalReplica group) {
     if (group.leads() && group.machine().filter(own -> !own.isIntact()).isPresent()) {
       var unused = resign(group, true, "this node's replica is damaged");

@@ -33,12 +33,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes a removal or a recovery to the one node that may decide it. For a removal, that is the
- * controller. A recovery cannot rely on any election, so the responding node with the lowest
- * address serializes them. All methods block.
+ * Routes an operator's removal or recovery request to the one node that may decide it. Removals go
+ * to the controller. Recoveries cannot rely on an election, so the responding node with the lowest
+ * address runs them one at a time. All methods block.
  *
  * @param survey supplies a survey of all nodes
- * @param seeds asks the nodes that this one knows of before it has a cluster
+ * @param seeds polls the seeds and other known nodes while this node has not joined a cluster
  */
 record OperatorRequests(
     GroupMembership members,
@@ -49,7 +49,9 @@ record OperatorRequests(
     Supplier<Map<Endpoint, NodeStatus>> seeds) {
   private static final Logger LOG = LoggerFactory.getLogger(OperatorRequests.class);
 
-  /** Long enough for an election, or for a map to spread. */
+  /**
+   * The retry timeout: long enough for an election, or for a new cluster map to reach all nodes.
+   */
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   enum Kind {
@@ -68,7 +70,7 @@ record OperatorRequests(
     }
   }
 
-  /** Either the reason for a permanent refusal, or the result as JSON. */
+  /** Either the reason for a permanent rejection, or the result as JSON. */
   record Response(Optional<String> refusal, ByteBuffer result) {}
 
   /** See {@link Replicas#remove}. */
@@ -86,7 +88,10 @@ record OperatorRequests(
     return change(Kind.CANCEL_REMOVAL, node);
   }
 
-  /** Chooses the disk first, so that a retry cannot affect a successor at the same address. */
+  /**
+   * Sends a removal or cancellation to the controller. The request names the disk, not the address,
+   * so that a retry cannot affect a new node at the same address.
+   */
   private RaftMember change(Kind kind, Endpoint node) throws IOException {
     RaftMember disk = Removal.diskAt(freshSurvey().map(), node);
     var request = new Request(kind, List.of(), 0, Optional.of(disk));
@@ -104,7 +109,10 @@ record OperatorRequests(
     return Removal.progress(all, disk, controller.plan(all));
   }
 
-  /** Skips the silent nodes, which would delay every request and are polled anyway. */
+  /**
+   * Polls the responsive nodes and returns a survey. Unresponsive nodes are left to the background
+   * polls, because they would delay every request.
+   */
   private Survey freshSurvey() {
     var unused = members.statuses().fetch(members.statuses().trusted().keySet());
     return survey.get();
@@ -122,7 +130,9 @@ record OperatorRequests(
         .node();
   }
 
-  /** See {@link Replicas#recover}. A node that is waiting to join passes the request on. */
+  /**
+   * See {@link Replicas#recover}. Also works on a node that is waiting to join, which forwards it.
+   */
   RecoveryReport recover(Set<Endpoint> lost, boolean isDryRun) throws IOException {
     Stream<Endpoint> survivors =
         members.groups().isEmpty()
@@ -190,7 +200,8 @@ record OperatorRequests(
   }
 
   /**
-   * By group. Unlike a status, this includes damaged replicas and what a replica has left behind.
+   * The bytes in this node's store, indexed by group. Unlike the sizes in a status, these include
+   * damaged replicas and data left behind by former replicas.
    */
   private long[] storedBytes() throws IOException {
     KeySpace keys = members.identity().map().keys();
@@ -240,7 +251,7 @@ record OperatorRequests(
     return new RecoveryReport(groups, responding.size());
   }
 
-  /** Asks all nodes, and returns those that respond. Fails while their maps differ. */
+  /** Polls all nodes and returns those that respond. Throws if their cluster maps still differ. */
   private Set<Endpoint> awaitAgreement(Set<Endpoint> lost) throws IOException {
     Set<Endpoint> asked = new HashSet<>(members.nodes());
     asked.addAll(lost);

@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
 
 /**
  * The latest status of every other node. All polling goes through this class, which also merges the
- * nodes' maps. Each node is asked separately, so that a silent one delays nothing. Thread-safe;
- * only {@link #fetch} blocks.
+ * nodes' cluster maps. Each node is polled separately, so an unresponsive node does not delay the
+ * others. Thread-safe; only {@link #fetch} blocks.
  */
 final class PeerStatuses {
   private final Endpoint self;
@@ -31,17 +31,17 @@ final class PeerStatuses {
   private final StoredIdentity identity;
   private final Consumer<Optional<NodeStatus>> listener;
 
-  // Guarded by this.
+  // The following fields are guarded by this object's lock.
   private final PollSchedule schedule = new PollSchedule();
   private final Map<Endpoint, Peer> peers = new HashMap<>();
 
   private static final class Peer {
     Optional<NodeStatus> status = Optional.empty();
-    long askedNanos = System.nanoTime(); // of the request that has produced the status
+    long askedNanos = System.nanoTime(); // when this status was requested
     long receivedNanos;
     OptionalLong downSinceNanos = OptionalLong.empty();
     boolean isAsking;
-    boolean asksAgain; // the pending response may be out of date already
+    boolean asksAgain; // poll again after the pending response, which may be stale
     boolean announces;
   }
 
@@ -76,7 +76,7 @@ final class PeerStatuses {
             System.nanoTime()));
   }
 
-  /** Asks nodes now, unless a request is pending. */
+  /** Polls the given nodes now, except those for which a request is already pending. */
   synchronized void request(Collection<Endpoint> nodes) {
     nodes.stream().filter(node -> !node.equals(self) && !peer(node).isAsking).forEach(this::ask);
   }
@@ -90,7 +90,8 @@ final class PeerStatuses {
   }
 
   /**
-   * Asks back if the sender has news, or is new. One that has no cluster yet has nothing to say.
+   * Handles an incoming poll by polling the sender in return, if the sender announces a change or
+   * is unknown. An unknown sender that has not joined a cluster is ignored.
    */
   synchronized void onPoll(StatusExchange.Poll poll) {
     if (poll.announces() || (!poll.digest().isEmpty() && !peers.containsKey(poll.from()))) {
@@ -148,7 +149,7 @@ final class PeerStatuses {
     listener.accept(trusted);
   }
 
-  /** Asks nodes and waits for up to 3 s. Returns their trusted statuses. */
+  /** Polls the given nodes and waits for up to 3 s. Returns their trusted statuses. */
   Map<Endpoint, NodeStatus> fetch(Collection<Endpoint> nodes) {
     List<CompletableFuture<Void>> asked;
     synchronized (this) {
@@ -194,7 +195,9 @@ final class PeerStatuses {
     return selected;
   }
 
-  /** For how long each node that is down has not responded or replicated. */
+  /**
+   * How long each down node has been down, meaning that it does not respond or does not replicate.
+   */
   synchronized Map<Endpoint, Duration> silences() {
     Map<Endpoint, Duration> all = new HashMap<>();
     peers.forEach(

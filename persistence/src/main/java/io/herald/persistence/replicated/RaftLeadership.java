@@ -44,13 +44,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The leadership of the replicated store: a shard is a Raft group, and an epoch is its generation
- * and term. One thread, which never blocks, runs the {@link LeaderRules} of all groups. If the
- * local replica does not know a group's leader, or there is none, this node takes it from the
- * statuses of the others. Leaders announce their election.
+ * Implements leadership for the replicated store: a shard is a Raft group, and an epoch combines
+ * the group's generation and term. One thread, which never blocks, runs the {@link LeaderRules} of
+ * all groups. If this node has no replica of a group, or its replica does not know the leader, it
+ * learns the leader from the other nodes' statuses. New leaders announce their election.
  *
- * <p>Every voluntary transfer goes through this class. It restarts the group's topics even if it
- * fails, so the target is checked first.
+ * <p>Every voluntary transfer goes through this class. Even a failed transfer restarts the group's
+ * topics, so the target is checked first.
  */
 final class RaftLeadership implements Leadership {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLeadership.class);
@@ -59,7 +59,7 @@ final class RaftLeadership implements Leadership {
   /** How long topics may flush their cursors before a transfer. */
   private static final long FLUSH_MILLIS = 2000;
 
-  /** The same if the disk is failing, in which case the flush may never complete. */
+  /** The flush timeout if the disk is failing, in which case the flush may never complete. */
   private static final long FLUSH_MILLIS_FAILING = 100;
 
   /** For how long a node without a replica keeps asking a group's members for their leader. */
@@ -78,15 +78,15 @@ final class RaftLeadership implements Leadership {
       new ScheduledThreadPoolExecutor(
           1, new DaemonThread("herald-replica-leader"), new ThreadPoolExecutor.DiscardPolicy());
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
-  private volatile PeerStatuses statuses; // null until the start
-  private volatile KeySpace keys; // of the shards; null until there are any
+  private volatile PeerStatuses statuses; // null until start() is called
+  private volatile KeySpace keys; // maps keys to shards; null until track() is called
   private volatile boolean isLeaving;
   private volatile boolean isSlow;
   private volatile TransferDamper damper = TransferDamper.detached();
 
-  // Confined to the thread.
-  private List<Long> announced = List.of(); // the configurations of the groups that this node leads
-  private Listener listener; // null until there is one
+  // The following fields are accessed only on the leadership thread.
+  private List<Long> announced = List.of(); // per group: its configuration, if led here
+  private Listener listener; // null until listen() is called
 
   private final class Shard {
     final LocalReplica replica;
@@ -96,8 +96,8 @@ final class RaftLeadership implements Leadership {
     volatile Optional<String> problem = Optional.empty();
     volatile Set<Endpoint> slowerMembers = Set.of();
     long highestEpoch;
-    long ledNanos = System.nanoTime(); // when it last had a leader
-    long certainNanos = ledNanos; // when that leader was last beyond doubt
+    long ledNanos = System.nanoTime(); // when the group last had a known leader
+    long certainNanos = ledNanos; // when its leader was last confirmed
     boolean isCertain;
 
     /** Held during a transfer; guards the backoff. */
@@ -148,7 +148,7 @@ final class RaftLeadership implements Leadership {
     Replicas.repeat(thread, 0, POLL_MILLIS, this::poll);
   }
 
-  /** Starts to track the groups that are new, once Raft has started. Calls must not overlap. */
+  /** Starts tracking any new groups. Raft must have started, and calls must not overlap. */
   void track(List<LocalReplica> groups, KeySpace all) {
     List<Shard> added = groups.stream().skip(shards.size()).map(Shard::new).toList();
     shards.addAll(added);
@@ -199,7 +199,7 @@ final class RaftLeadership implements Leadership {
         });
   }
 
-  /** The leaders that this node's replicas follow or are, by group. */
+  /** The leader of each group according to the local replica, which may be the leader itself. */
   Map<Integer, KnownLeader> localLeaders() {
     Map<Integer, KnownLeader> all = new HashMap<>();
     shards.forEach(shard -> shard.local.ifPresent(known -> all.put(shard.replica.number(), known)));
@@ -240,7 +240,10 @@ final class RaftLeadership implements Leadership {
     return IntStream.range(0, shards()).mapToObj(shards::get).toList();
   }
 
-  /** A topic that is still stopping after a split would write to the new group. */
+  /**
+   * Whether a newly split group must wait for its parent group's topics to stop. Otherwise a topic
+   * that is still stopping would write to the new group.
+   */
   private boolean awaitsParent(Shard shard) {
     return !shard.rules.isOwner()
         && keys.parent(shard.replica.number()).stream()
@@ -248,8 +251,10 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * A replica with a stalled disk cannot store the next term, so it may not see the result of an
-   * election. Reports from before a replica lost its leader would only name that leader again.
+   * Determines and publishes a shard's leader. The other nodes' statuses are consulted if the local
+   * replica knows no leader or has a bad disk: a stalled disk cannot store the next term, so the
+   * replica may miss an election. A voter ignores statuses from before it lost its leader, because
+   * they would only name the old leader.
    */
   private void findLeader(Shard shard, Map<Endpoint, NodeStatus> all) {
     ReplicaGroup group = shard.replica.group();
@@ -308,7 +313,10 @@ final class RaftLeadership implements Leadership {
     }
   }
 
-  /** Asks the members of the groups whose leader is in doubt, and finds out why there is none. */
+  /**
+   * Polls the members of each group whose leader is unconfirmed, and publishes why a group has
+   * none.
+   */
   private void poll() {
     refresh(); // Ratis does not report that a follower has lost its leader
     List<Shard> doubtful = tracked().stream().filter(shard -> !shard.isCertain).toList();
@@ -351,7 +359,10 @@ final class RaftLeadership implements Leadership {
             .allMatch(shard -> shard.replica.group().fitness() == Fitness.FIT);
   }
 
-  /** Only a group's members report its leader. Asking Raft for the members could block. */
+  /**
+   * Infers the group's members from the statuses, because asking Raft could block. Only members
+   * report a leader for the group.
+   */
   @Override
   public List<Endpoint> candidates(int shard) {
     ReplicaGroup group = shards.get(shard).replica.group();
@@ -377,7 +388,7 @@ final class RaftLeadership implements Leadership {
         () -> {
           List<RaftMember> target =
               moved.replica.others().stream().filter(other -> other.node().equals(to)).toList();
-          // A copy would resume from the new leader, but balancing can wait for it.
+          // A new member's catch-up would resume on the new leader, but balancing can wait.
           if (moved.replica.group().isAddingMember() || !transferNow(moved, target, false)) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
           }
@@ -411,7 +422,7 @@ final class RaftLeadership implements Leadership {
    * running or has failed recently. Blocks for up to several seconds.
    *
    * @param acceptsSlow whether to fall back to a target whose fitness is {@link Fitness#SLOW}
-   * @param reason completes "because", for the log
+   * @param reason the text that follows "because" in the log message
    * @return whether leadership has moved
    */
   boolean tryTransfer(int group, List<RaftMember> targets, boolean acceptsSlow, String reason) {
@@ -433,8 +444,9 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * A split never ends while this node's disk is stalled. Its topics have stopped already, and the
-   * next leader knows the outcome.
+   * Transfers leadership in the middle of a split if this node's disk is failing, because the split
+   * would never complete here. The group's topics have already stopped, and the next leader will
+   * know whether the split was committed.
    */
   private boolean abandonSplit(ReplicaGroup group, List<RaftMember> targets) {
     return group.health().isDiskFailing()

@@ -32,7 +32,9 @@ final class ReplicaMonitor {
 
   private static final int LOGGED_PERCENT_STEP = 10;
 
-  /** The time to measure a replica from a split or a move, before its lag affects readiness. */
+  /**
+   * The grace period before the lag of a replica created by a split or a move affects readiness.
+   */
   private static final long NEW_REPLICA_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final Endpoint self;
@@ -63,7 +65,7 @@ final class ReplicaMonitor {
   }
 
   /**
-   * Takes the statuses that have arrived since the last call.
+   * Updates the measurements from the statuses that have arrived since the last call.
    *
    * @param isServing whether the node's startup is complete
    */
@@ -92,7 +94,10 @@ final class ReplicaMonitor {
             : Optional.of(String.join("; ", behind) + ". Do not stop another node");
   }
 
-  /** Whether a group counts on this node. That excludes a replica that is being moved here. */
+  /**
+   * Whether a group relies on this node's replica. False while the replica is still being moved
+   * here.
+   */
   private boolean isNeeded(LocalReplica group) {
     StoredIdentity identity = group.group().keys().identity();
     List<Endpoint> nodes = group.nodes();

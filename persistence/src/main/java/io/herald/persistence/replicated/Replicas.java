@@ -83,8 +83,8 @@ import org.slf4j.LoggerFactory;
  * sharded across Raft groups, each with its own leader. Only the leader changes a group's data
  * ({@link RaftLeadership}). {@link Placement} determines the members.
  *
- * <p>A periodic task with state is an inner class, whose instance only its executor can reach. It
- * publishes immutable values for the other threads.
+ * <p>Each stateful periodic task is an inner class whose instance is confined to its executor.
+ * Tasks share their results with other threads as immutable values.
  */
 public final class Replicas implements Replication, RaftGroups, PeerArchives, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
@@ -94,7 +94,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private static final long JOIN_MILLIS = 200;
 
-  /** Once admitted, a node checks its groups only every fifth round. */
+  /** Once this node is admitted, the join task checks its groups only on every fifth run. */
   private static final int JOINS_PER_CHECK = 5;
 
   private static final long CONTROL_MILLIS = 1000;
@@ -143,11 +143,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private EmbeddedStore store;
   private DiskSpace space;
   private StoredIdentity identity;
-  private volatile List<Path> entriesAtStart; // of the directory with the Raft logs
+  private volatile List<Path> entriesAtStart; // initial files in the Raft directory
   private PeerStatuses statuses;
   private GroupMembership members;
   private Controller controller;
-  private volatile OperatorRequests requests; // null until the start
+  private volatile OperatorRequests requests; // null until start() is called
   private ReplicaComparison comparison;
 
   private static ScheduledExecutorService thread(String name) {
@@ -294,7 +294,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         own.id());
   }
 
-  /** Includes this node, which must know its cluster. Does not block. */
+  /**
+   * The latest statuses of all nodes, including this one. Requires a known cluster; does not block.
+   */
   private Survey survey() {
     Map<Endpoint, NodeStatus> all = statuses.trusted();
     all.put(settings.self(), ownStatus(diskStatus));
@@ -309,7 +311,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     leadership.onRaftEvent();
   }
 
-  /** Tracks new groups at once, so that a leader knows of a split before it restarts its topics. */
+  /**
+   * Applies a change of the identity or cluster map. New groups are tracked immediately, so that a
+   * leader knows about a split before it restarts its topics.
+   */
   private synchronized void onIdentityChanged() {
     DiskIdentity own = identity.current();
     if (!started.isDone() || own.map().isEmpty()) {
@@ -335,7 +340,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
     for (LocalReplica group : groups) {
       if (startup.isAdmitted()
-          && own.founds(group.number())) { // clients are waiting; a failure is retried
+          && own.founds(group.number())) { // start now for waiting clients; JoinTask retries
         var unused =
             connections.async(
                 () -> {
@@ -438,11 +443,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       return Optional.empty();
     }
 
-    /** Finds out what this node is waiting for. Returns the reason if it is rejected. */
+    /**
+     * Records what is blocking this node's startup. Returns the reason if this node is rejected.
+     */
     private Optional<String> discover() {
       statuses.request(members.neighbors());
       Map<Endpoint, NodeStatus> answers =
-          statuses.all(); // a node with a new disk is not a peer yet
+          statuses.all(); // includes untrusted nodes, such as those with a new disk
       NodeStatus own = ownStatus(diskStatus);
       if (Admission.isGone(own, others(), answers)) {
         return Optional.of(
@@ -560,13 +567,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Checks the leaders and the disk. Runs on a dedicated thread, because the others block on disk
-   * I/O.
+   * Checks the leaders and the disk. Runs on a dedicated thread, because the other tasks can block
+   * on disk I/O.
    */
   private final class WatchTask {
     private final LeaderMonitor leaders =
         new LeaderMonitor(groups, server.probes(), disk, transfers);
-    private int endedChecks; // since Ratis closed a group
+    private int endedChecks; // consecutive checks that found a group closed by Ratis
 
     void run() {
       boolean hasLeft = false;
@@ -583,7 +590,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
               stopReplication("its Raft server has closed a group", "Restart this node");
               return;
             }
-            hasLeft |= members.isWanted(each); // unless it turns out to have been removed
+            hasLeft |= members.isWanted(each); // a removed replica is expected to close
             continue;
           }
           group.observe(new Health(disk.isFailing(), disk.hasYielded(), lacksArchive));
@@ -638,8 +645,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Sets the source of the other nodes that this one reaches on the cluster port, and the damper.
-   * Until then, this node counts as reaching none.
+   * Sets the supplier of the nodes that are reachable on the cluster port, and the transfer damper.
+   * Until this is called, no node counts as reachable.
    */
   public void observe(Supplier<Set<Endpoint>> nodes, TransferDamper damper) {
     leadership.damper(damper);
@@ -709,7 +716,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private void stop() {
-    // First, or the replicas would count as lost and resign from their groups.
+    // Withdraw first, or the replicas would count as lost and resign from their groups.
     groups.forEach(LocalReplica::withdraw);
     groups.forEach(group -> group.machine(null));
     leadership.onRaftEvent();
@@ -745,7 +752,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return onceAdmitted(() -> requests.progress(disk));
   }
 
-  /** Lets a node stay, and completes with its disk. Fails like {@link #remove} if it has left. */
+  /**
+   * Cancels a node's removal, and completes with its member ID. Fails like {@link #remove} if the
+   * node has already left.
+   */
   public CompletionStage<RaftMember> cancelRemoval(Endpoint node) {
     return onceAdmitted(() -> requests.cancelRemoval(node));
   }
@@ -763,7 +773,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return identity.current().map().map(ClusterMap::activeNodes).orElse(Set.of());
   }
 
-  /** The nodes and groups, from statuses that are a few seconds old. Does not block. */
+  /**
+   * The cluster's nodes and groups, from statuses that may be a few seconds old. Does not block.
+   */
   public ClusterLayout layout() {
     if (leadership.shards() == 0) {
       return awaited.layout();
@@ -791,8 +803,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    * node need not have a quorum itself.
    *
    * @param lost the nodes that are gone permanently
-   * @return completes once the recovery is decided, and the groups serve a little later. Fails with
-   *     an IllegalStateException for the operator if it is refused
+   * @return completes once the recovery is decided; the groups become available shortly afterward.
+   *     Fails with an IllegalStateException for the operator if the recovery is rejected
    */
   public CompletionStage<RecoveryReport> recover(Set<Endpoint> lost, boolean isDryRun) {
     return started.thenCompose(done -> connections.async(() -> requests.recover(lost, isDryRun)));
@@ -848,7 +860,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return identity.current().copiedMillis();
   }
 
-  /** Gives the whole cluster a new owner in the archive, because this directory is a copy. */
+  /**
+   * Records that this data directory is a copy. The whole cluster then uses a new owner ID for its
+   * archive objects.
+   */
   public void markCopied() throws IOException {
     long later = Math.max(NodeClock.millis(), Math.max(copiedMillis(), restoredMillis()) + 1);
     identity.update(own -> own.copiedAt(later));
@@ -860,7 +875,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return identity.current().cluster().map(Cluster::id);
   }
 
-  /** Like {@link #clusterId}, or else that of the cluster that this node is waiting to join. */
+  /**
+   * The {@link #clusterId} if there is one, or else the ID of the cluster that this node is waiting
+   * to join.
+   */
   public Optional<String> expectedClusterId() {
     return clusterId().or(() -> awaited.id());
   }
@@ -873,7 +891,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return Optional.ofNullable(stopReason.get());
   }
 
-  /** Present if this node was removed while it was running, and would rejoin after a restart. */
+  /**
+   * The reason for a restart, if this node was removed while running and would rejoin afterward.
+   */
   public Optional<String> restartReason() {
     return settings.rejoins() && stopReason().isPresent()
         ? identity
@@ -911,7 +931,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
                 + " node sends the data");
   }
 
-  /** A node whose replica is cut off can still route to a leader that it learns from others. */
+  /**
+   * Whether this node can serve a group's topics. Even if its own replica is cut off, it can route
+   * to a leader that other nodes report.
+   */
   private boolean isAvailable(LocalReplica group) {
     return group.group().keys().hasMessages()
         && (leadership.leader(group.number()).isPresent()
@@ -962,7 +985,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
   }
 
-  /** The backup parts: the local replica where there is one, otherwise the leader's. */
+  /**
+   * One backup part per data group, read from the local replica if complete, or else from the
+   * leader.
+   */
   List<Backup.Part> parts(List<String> topics) throws IOException {
     KeySpace keys = identity.map().keys().at(leadership.shards());
     List<Backup.Part> parts = new ArrayList<>();

@@ -11,8 +11,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * How far this node has come in joining its Raft groups. Reads no clock: callers pass monotonic
- * nanoseconds. One thread reports the groups and the balancing; the other methods are thread-safe.
+ * Tracks this node's progress in joining its Raft groups at startup. Reads no clock: callers pass
+ * monotonic nanoseconds. Only one thread may report on the groups and the balancing; the other
+ * methods are thread-safe.
  *
  * <pre>
  * joining ──► placed ──► admitted ── the groups have leaders ──► balancing ──► complete
@@ -30,10 +31,15 @@ final class StartupProgress {
   /** A node that cannot transfer leadership within this time starts anyway. */
   static final long BALANCING_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
-  /** A request to a seed's former address can block the next one for this long. */
+  /**
+   * How long a node waits to be contacted by a running cluster before it bootstraps a new one. A
+   * poll of a seed's former address can delay the next poll for this long.
+   */
   private static final Duration LISTENING = Duration.ofSeconds(3);
 
-  /** The same if the other nodes must also notice that a seed's name has a new address. */
+  /**
+   * The wait before bootstrapping if seeds have DNS names, whose new addresses take time to spread.
+   */
   private static final Duration LISTENING_WITH_DNS = Duration.ofSeconds(15);
 
   /**
@@ -59,8 +65,8 @@ final class StartupProgress {
   }
 
   /**
-   * Whether this node has been able to bootstrap for so long that a running cluster would have
-   * contacted one of the seeds.
+   * Whether this node may bootstrap a cluster. It must have met the conditions ({@code isAble})
+   * continuously for so long that a running cluster would have contacted one of the seeds.
    */
   boolean mayBootstrap(boolean isAble, List<Endpoint> seeds, long nanos) {
     boolean hasNames =

@@ -14,8 +14,9 @@ import java.util.stream.Collectors;
  */
 final class UnstableLinks {
   /**
-   * A link becomes unstable when this many polls have seen a break within {@link #BREAKS_WINDOW}.
-   * It stays so until a whole window has had none, or leadership would move back and forth.
+   * A link becomes unstable when this many polls have seen a broken connection within {@link
+   * #BREAKS_WINDOW}. It remains unstable until a whole window passes without a break, so that
+   * leadership does not move back and forth.
    */
   static final int BREAKS_MIN = 4;
 

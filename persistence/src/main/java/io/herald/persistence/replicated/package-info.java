@@ -9,8 +9,9 @@
  *               (own store) ◄──── ReplicaStateMachine ◄── committed ──► ReplicaStateMachine ──► their stores
  * </pre>
  *
- * <p>This package is the facade, and moves leaders and members. It builds on {@code disk}, {@code
- * raft}, {@code membership} and {@code settings}, each of which may use only the later ones.
+ * <p>This package is the facade, and manages leadership transfers and membership changes. It builds
+ * on {@code disk}, {@code raft}, {@code membership} and {@code settings}, each of which may use
+ * only the packages after it in this list.
  *
  * <p>Corruption is never truncated or skipped here. Reads fail and are retried until the log has
  * been copied from another replica. If a Raft entry cannot be decoded, every node skips it and its

@@ -10,8 +10,8 @@ import java.util.function.Function;
  *
  * @param writer appends a value
  * @param reader reads a value; throws IllegalArgumentException on invalid input
- * @param absent the value of a component of this type that a record omits: 0, false or empty. Null
- *     if the type has no such value and is always written
+ * @param absent the default when an encoded record omits a component of this type: 0, false or
+ *     empty. Null if the type has no default and is always written
  */
 public record Codec<T>(
     BiConsumer<T, VarintWriter> writer, Function<VarintReader, T> reader, T absent) {
@@ -138,7 +138,6 @@ public record Codec<T>(
       return (int) count;
     }
 
-    /** Whether everything has been read. */
     public boolean isAtEnd() {
       return position == bytes.length;
     }

@@ -9,8 +9,8 @@ import net.jpountz.lz4.LZ4Factory;
 
 /**
  * Compresses the payloads that nodes send to each other (decision 91). A payload of 512 bytes to 64
- * MiB that shrinks by at least an eighth is replaced by the following, and any other is sent as it
- * is. Thread-safe.
+ * MiB that shrinks by at least an eighth is sent in the following format. Any other payload is sent
+ * unchanged. Thread-safe.
  *
  * <pre>
  *  0  0xFF     1
@@ -18,7 +18,7 @@ import net.jpountz.lz4.LZ4Factory;
  *  5  one LZ4 block
  * </pre>
  *
- * <p>No payload may start with 0xFF. That holds for CBOR, Protocol Buffers and big-endian lengths.
+ * <p>No payload may start with 0xFF. CBOR, Protocol Buffers and big-endian lengths never do.
  * Buffers may have any byte order, and their positions do not change.
  */
 public final class Lz4 {
@@ -66,7 +66,8 @@ public final class Lz4 {
   }
 
   /**
-   * The payload in the remaining bytes: the buffer itself, or one that wraps a whole new array.
+   * Decompresses the remaining bytes. Returns the buffer itself if they are not compressed, and
+   * otherwise a buffer that wraps an entire new array.
    *
    * @throws IllegalArgumentException if they are compressed, but malformed
    */
@@ -83,14 +84,14 @@ public final class Lz4 {
     return ByteBuffer.wrap(payload);
   }
 
-  /** A node without peers never loads the library. */
+  /** A separate class, so that a node without peers never loads the LZ4 library. */
   private static final class Library {
     /** Native code if it can be loaded, and otherwise Java. Both check all bounds. */
     private static final LZ4Factory FACTORY = LZ4Factory.fastestInstance();
 
     private Library() {}
 
-    /** Returns space for the header, followed by the block. */
+    /** Returns a buffer with space for the header, followed by the compressed block. */
     static ByteBuffer compress(ByteBuffer payload) {
       int bytes = payload.remaining();
       int blockMax = FACTORY.fastCompressor().maxCompressedLength(bytes);

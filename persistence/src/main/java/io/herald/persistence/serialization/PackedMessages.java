@@ -20,8 +20,8 @@ import java.util.Arrays;
  * </pre>
  */
 public final class PackedMessages {
-  private static final int KEY_RUN_BYTES = 4; // at least
-  private static final int TIMESTAMP_RUN_BYTES = 3; // at least
+  private static final int KEY_RUN_BYTES = 4; // minimum encoded size
+  private static final int TIMESTAMP_RUN_BYTES = 3; // minimum encoded size
 
   private PackedMessages() {}
 

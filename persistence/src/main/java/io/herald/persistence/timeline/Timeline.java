@@ -9,7 +9,6 @@ import java.util.List;
  * @param parts oldest first; the first may be truncated
  */
 public record Timeline(List<TimelineAppended> parts) {
-  /** The empty timeline. */
   public static final Timeline EMPTY = new Timeline(List.of());
 
   public Timeline {

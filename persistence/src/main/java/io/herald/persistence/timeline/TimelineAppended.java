@@ -41,8 +41,8 @@ public record TimelineAppended(List<TimelineEntry> entries, int entriesMax) {
     }
   }
 
-  private static final int BYTES_PER_ENTRY = 5; // at least
-  private static final int BYTES_PER_CLIENT = 2; // at least
+  private static final int BYTES_PER_ENTRY = 5; // minimum encoded size
+  private static final int BYTES_PER_CLIENT = 2; // minimum encoded size
 
   private static void write(TimelineAppended appended, VarintWriter out) {
     Map<Client, Integer> clients = new LinkedHashMap<>();

@@ -7,7 +7,8 @@ package io.herald.persistence.timeline;
  * @param atMillis the time, in epoch milliseconds
  * @param event the event type
  * @param attempts the number of delivery attempts at that time
- * @param clientId the ID of the client that held the message, as in /stats; empty if there was none
+ * @param clientId the ID of the client that had the message in flight, as in /stats; empty if there
+ *     was none
  * @param remoteAddress the address of that client, {@code host:port}
  */
 public record TimelineEntry(

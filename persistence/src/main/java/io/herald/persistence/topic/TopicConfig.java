@@ -18,7 +18,6 @@ public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> c
     channels = Collections.unmodifiableMap(new TreeMap<>(channels));
   }
 
-  /** The settings of a channel. */
   public SettingValues of(ChannelName channel) {
     return channels.getOrDefault(channel, SettingValues.NONE);
   }

@@ -15,7 +15,7 @@ public sealed interface TopicEvent {
 
   /** A durable channel was created. Has no effect on a channel that exists. */
   record ChannelCreated(ChannelName channel, ChannelOrigin origin) implements TopicEvent {
-    /** A channel with which its topic is created. */
+    /** A channel that is created together with its topic. */
     public ChannelCreated(ChannelName channel) {
       this(channel, ChannelOrigin.NONE);
     }
@@ -23,7 +23,7 @@ public sealed interface TopicEvent {
     /** A channel that is added to a topic; see {@link ChannelOrigin#from}. */
     public static ChannelCreated in(
         TopicState topic, ChannelName channel, List<PartitionOffset> from) {
-      boolean isPending = topic.spec().indexes().length > 1; // the first one always has to reply
+      boolean isPending = topic.spec().indexes().length > 1; // partition 0 must always reply
       return new ChannelCreated(channel, new ChannelOrigin(topic.revision() + 1, from, isPending));
     }
   }
@@ -34,7 +34,8 @@ public sealed interface TopicEvent {
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}
 
   /**
-   * The topic was given more partitions, or its keys were spread over those that it has.
+   * Partitions were added to the topic, or its keys were redistributed over its existing
+   * partitions.
    *
    * @param partitions the new total
    * @param keepsKeys whether keys stay on their partitions
@@ -46,7 +47,6 @@ public sealed interface TopicEvent {
     INSTANCE
   }
 
-  /** The topic was paused or unpaused. */
   record TopicPaused(boolean paused) implements TopicEvent {}
 
   /** The topic's settings were changed. An empty string resets a setting to its default. */

@@ -9,8 +9,8 @@ import java.util.Arrays;
  * @param partitions the number of partitions; 0 for the node's default
  * @param isOrdered whether each partition delivers in strict publish order, one message at a time
  *     per channel
- * @param pinnedPartitions the number of partitions that keys stayed on when more were added; 0 if
- *     keys use all partitions
+ * @param pinnedPartitions the number of partitions that keys are still hashed over, if partitions
+ *     were added without moving keys; 0 if keys use all partitions
  * @param hasMovedKeys whether adding partitions has ever moved keys to other partitions
  * @param hasOverflow whether there is also a partition for low-priority messages, with the index
  *     {@link MessageId#OVERFLOW_PARTITION}. It is not counted in {@code partitions}
@@ -39,7 +39,10 @@ public record TopicSpec(
     return new TopicSpec(partitions, false);
   }
 
-  /** A copy with {@code total} partitions; unless keys are kept, they are spread over all. */
+  /**
+   * A copy with {@code total} partitions. Unless {@code keepsKeys} is set, keys are rehashed over
+   * all of them.
+   */
   public TopicSpec expanded(int total, boolean keepsKeys) {
     return keepsKeys
         ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys, hasOverflow)
@@ -66,10 +69,10 @@ public record TopicSpec(
   }
 
   /**
-   * The partitions that a consumer gets. One that names partition 0 gets the overflow too, because
-   * clients that subscribe to each partition do not know of it.
+   * The partitions that a consumer receives messages from. A consumer of partition 0 also gets the
+   * overflow partition, because clients that subscribe to each partition do not know about it.
    *
-   * @param named the partition that it names; negative for none
+   * @param named the partition that the consumer asked for; negative if it did not specify one
    */
   public int[] consumedWith(int named) {
     if (named < 0) {

@@ -26,18 +26,19 @@ import java.util.TreeSet;
  * The whole configuration of a topic. The topic stores it, and its partitions converge on it.
  * Immutable.
  *
- * @param phase whether it exists
+ * @param phase whether the topic exists
  * @param incarnation changes each time the topic is re-created
  * @param channels the durable channels; ephemeral ones exist only in the partitions
  * @param paused whether its messages are withheld from the channels
  * @param spec the creation options, with the current number of partitions; {@link
  *     TopicSpec#UNSPECIFIED} before it was created
- * @param config the settings of the topic and its channels, including the pause of each channel
- * @param revision orders two states of the same topic. It counts the events, and skips ahead in a
- *     recovery
- * @param origins those of the channels, unless they are {@link ChannelOrigin#NONE}
+ * @param config the settings of the topic and its channels, including whether each channel is
+ *     paused
+ * @param revision orders two states of the same topic. It increases with each event, and skips
+ *     ahead in a recovery
+ * @param origins the origin of each channel, unless it is {@link ChannelOrigin#NONE}
  * @param recoveredMillis the time of the last recovery, in epoch milliseconds; 0 if there was none.
- *     Like the revision, it outlasts a deletion
+ *     Like the revision, it is retained when the topic is deleted
  */
 public record TopicState(
     Phase phase,
@@ -53,9 +54,9 @@ public record TopicState(
   public enum Phase {
     /** There is no such topic. */
     NONE,
-    /** It exists. */
+    /** The topic exists. */
     LIVE,
-    /** It has been deleted; its files may still exist. */
+    /** The topic has been deleted; its files may still exist. */
     DELETED
   }
 
@@ -65,7 +66,7 @@ public record TopicState(
 
   private static final String PERSISTENCE_ID_PREFIX = "topic|";
 
-  /** More than a topic can store in a millisecond. */
+  /** More revisions than a topic can store in one millisecond. */
   private static final long REVISIONS_PER_MILLI = 1000;
 
   public static String persistenceId(TopicName name) {
@@ -92,15 +93,18 @@ public record TopicState(
     return phase == Phase.LIVE;
   }
 
-  /** Whether a recovery at this time, in epoch milliseconds, may have undone later changes. */
+  /**
+   * Whether this state predates a recovery at the given time, in epoch milliseconds. If so, the
+   * recovery may have lost later changes to it.
+   */
   public boolean predates(long recoveryMillis) {
     return Math.max(incarnation, recoveredMillis) < recoveryMillis;
   }
 
   /**
-   * This state with other partitions, and a revision above all that a recovery at this time may
-   * have lost. Gateways and partitions that have seen a lost revision ignore lower ones, and only
-   * the clock bounds what they have seen.
+   * This state after a recovery, with the partitions that were found and a revision higher than any
+   * that may have been lost. Gateways and partitions that have seen a lost revision ignore lower
+   * ones. The lost revisions are unknown, so the new one is derived from the clock.
    */
   public TopicState recoveredAt(long millis, TopicSpec found) {
     long next = Math.max(revision + 1, millis * REVISIONS_PER_MILLI);
@@ -209,7 +213,7 @@ public record TopicState(
     }
     if (event instanceof ChannelConfigured configured) {
       if (!channels.contains(configured.channel()) && !configured.channel().isEphemeral()) {
-        return withConfig(config); // its deletion was being written concurrently
+        return withConfig(config); // the channel was deleted concurrently
       }
       return withConfig(config.with(configured.channel(), configured.values().byName()));
     }
@@ -258,7 +262,7 @@ public record TopicState(
     return withChannels(names, fewer, config.without(channel));
   }
 
-  /** The views are sorted, so that the next change can copy them in linear time. */
+  /** Keeps the collections sorted, so that the next change can copy them in linear time. */
   private TopicState withChannels(
       SortedSet<ChannelName> names,
       SortedMap<ChannelName, ChannelOrigin> theirOrigins,

@@ -105,7 +105,7 @@ public final class Detachment {
       own = DiskIdentity.read(directory);
     } catch (AccessDeniedException notDamage) {
       throw notDamage;
-    } catch (IOException unreadable) { // only the claims tell which entries may be applied
+    } catch (IOException unreadable) { // only its claims show which entries to apply
       String reason = "the Raft logs cannot be applied, because membership.json is unreadable";
       checkIsAccepted(acceptsDamage, reason);
       begin(directory);
@@ -139,9 +139,9 @@ public final class Detachment {
   }
 
   /**
-   * Detaches the stopped replica of a group that a recovery has superseded, and releases its keys.
-   * If the recovery starts from it, its whole log is applied first, because any entry may have been
-   * acknowledged. Can be retried.
+   * Deletes the Raft log of a stopped replica whose group a recovery has replaced, and releases its
+   * keys. If the recovery starts from this replica, the whole log is applied first, because any
+   * entry may have been acknowledged. Can be retried.
    */
   public static void release(
       EmbeddedStore store, Path directory, StoredIdentity identity, int group) throws IOException {
@@ -195,7 +195,10 @@ public final class Detachment {
     return new Outcome(changes, absent, List.copyOf(damage));
   }
 
-  /** The Raft log is deleted after its replay, so entries that did not fit would be lost. */
+  /**
+   * Checks that there is enough disk space to replay a group's Raft log. The log is deleted
+   * afterward, so entries that did not fit would be lost.
+   */
   private void checkSpace(int group) throws IOException {
     AppliedState applied = applied(files(group));
     var bytes = new AtomicLong();
@@ -225,8 +228,8 @@ public final class Detachment {
   }
 
   /**
-   * The groups of which this disk has neither a Raft log nor partitions. The states of topics do
-   * not count, because an interrupted conversion may have rebuilt them.
+   * The groups for which this disk has neither a Raft log nor any partition data. Topic states are
+   * ignored, because an interrupted conversion may have rebuilt them.
    */
   private List<Integer> absentGroups() throws IOException {
     DiskIdentity own = identity.current();
@@ -244,7 +247,7 @@ public final class Detachment {
     return absent;
   }
 
-  /** The groups whose replicas have this disk's keys; empty if it never had a cluster. */
+  /** The groups whose Raft logs must be applied; empty if this disk never joined a cluster. */
   private List<Integer> groups(List<Integer> absent) throws IOException {
     DiskIdentity own = identity.current();
     List<Integer> groups = new ArrayList<>();
@@ -346,7 +349,7 @@ public final class Detachment {
   private void apply(StoredEntry entry, GroupKeys keys) {
     ByteBuffer content = entry.proposal().orElseThrow();
     try {
-      // Maps are skipped, because they may not have been committed.
+      // Cluster map entries are skipped, because they may not have been committed.
       List<CompletableFuture<?>> all =
           Proposal.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();

@@ -45,8 +45,9 @@ public final class DiskMonitor implements PeerDisks {
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /**
-   * Free space differs slightly even between disks of the same size. Such a small difference does
-   * not justify losing a replica.
+   * The minimum free space that the other nodes need before a group may run without one replica. A
+   * smaller advantage occurs even between disks of the same size, and does not justify losing a
+   * replica.
    */
   private static final long ROOM_BYTES_MIN = 512L << 20;
 
@@ -55,7 +56,10 @@ public final class DiskMonitor implements PeerDisks {
    */
   private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** What groups without a replica on this node may add to a peer's disk between routine polls. */
+  /**
+   * The assumed maximum that groups without a replica on this node write to a peer's disk between
+   * routine polls. This node cannot measure those writes.
+   */
   private static final long UNSEEN_BYTES_MAX = 1L << 30;
 
   /** The commit index of a group at two polls that were at least {@link #LAG_NANOS} apart. */
@@ -81,9 +85,9 @@ public final class DiskMonitor implements PeerDisks {
 
     /**
      * Combines the members' disk reports. Lagging replicas are ignored unless they are needed for a
-     * majority, because topic owners would otherwise keep deleting messages. An in-sync replica is
-     * allowed to run out of space only if the remaining replicas form a majority and have ample
-     * space.
+     * majority, because leaders would otherwise keep deleting messages to free space on them. An
+     * in-sync replica is allowed to run out of space only if the remaining replicas form a majority
+     * and have ample space.
      *
      * @param others the number of other members
      * @return empty if too few members responded to form a majority
@@ -110,7 +114,7 @@ public final class DiskMonitor implements PeerDisks {
   private final Map<LocalReplica, Committed> committed = new HashMap<>(); // polling thread only
   private final Map<Integer, Long> deletedBytes = new ConcurrentHashMap<>(); // by group
   private final Consumer<Throwable> onRepairFailure;
-  private boolean wasOtherShort; // at the last poll; polling thread only
+  private boolean wasOtherShort; // a peer was low on space at the last poll; polling thread only
   private long failingSince; // repair thread only; 0 while the disk is healthy
   private long intactNanos =
       System.nanoTime(); // repair thread only: when all logs were last intact
@@ -138,7 +142,7 @@ public final class DiskMonitor implements PeerDisks {
     return hasRepairFailed || hasSyncFailed || hangs;
   }
 
-  /** Whether the disk is too full for this node's topics. Its replicas still count. */
+  /** Whether this node's topics are failing over because its disk is full. It still replicates. */
   public boolean hasYielded() {
     return hasYielded;
   }
@@ -158,7 +162,7 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   public Optional<DiskStatus> status(DiskSpace space) {
-    boolean compresses = space.compression().isPending(); // first, because it changes the rest
+    boolean compresses = space.compression().isPending(); // read first: it affects free space
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
     return space.absence().isPresent()
         ? Optional.empty()
@@ -172,7 +176,10 @@ public final class DiskMonitor implements PeerDisks {
     return Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
   }
 
-  /** Tracks the space that each group uses. A change is in both the Raft log and the store. */
+  /**
+   * The net bytes that each group has added to the disk. A change counts twice, because it is in
+   * both the Raft log and the store.
+   */
   private Map<Integer, Long> usedBytes() {
     Map<Integer, Long> used = new HashMap<>();
     for (LocalReplica group : groups) {
@@ -185,7 +192,7 @@ public final class DiskMonitor implements PeerDisks {
     return used;
   }
 
-  /** This node must know its cluster. */
+  /** The current key space. Requires that this node knows its cluster. */
   private KeySpace keys() {
     return groups.get(0).group().keys().identity().map().keys();
   }
@@ -211,7 +218,9 @@ public final class DiskMonitor implements PeerDisks {
     }
   }
 
-  /** A group keeps its previous reports while too few members respond. */
+  /**
+   * The disk reports by group. A group keeps its previous reports while too few members respond.
+   */
   private Map<Integer, Reports> reports(
       List<LocalReplica> own,
       Level level,
@@ -257,7 +266,10 @@ public final class DiskMonitor implements PeerDisks {
             .orElse(0);
   }
 
-  /** Excludes members that have stopped replicating, because nothing is stored or deleted there. */
+  /**
+   * The disks of a group's other members. Members that have stopped replicating are excluded,
+   * because nothing is stored or deleted there.
+   */
   private static List<ReplicaDisk> copies(
       LocalReplica group, Map<Endpoint, NodeStatus> answers, long index) {
     List<ReplicaDisk> copies = new ArrayList<>();
@@ -295,7 +307,7 @@ public final class DiskMonitor implements PeerDisks {
     return estimate(Reports::needed);
   }
 
-  /** Estimates disk usage for the groups that this node leads, because their topics run here. */
+  /** Estimates the peers' free space for the groups that this node leads, whose topics run here. */
   private List<Level> estimate(Function<Reports, List<Level>> which) {
     Optional<DiskPoll> last = polled;
     Map<Integer, Long> used = usedBytes();

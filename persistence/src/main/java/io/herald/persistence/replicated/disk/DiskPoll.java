@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * What the other members of this node's groups have last reported about their disks. A group that
- * has split off since then has the disks of its parent. Immutable.
+ * The latest disk reports from the other members of this node's groups. A group that has split off
+ * since the poll uses its parent's reports. Immutable.
  *
  * @param keys the groups at the time of the poll
  * @param reports by group; none for the metadata group and for groups on other nodes
@@ -21,7 +21,7 @@ record DiskPoll(KeySpace keys, Map<Integer, Reports> reports) {
     return Optional.ofNullable(reports.get(keys.holderOf(group)));
   }
 
-  /** Whether a node is among the selected disks of a key's group. */
+  /** Whether a node's disk is among those that {@code which} selects for a key's group. */
   boolean has(TopicOrPartition key, Function<Reports, List<Level>> which, String node) {
     return has(keys.groupOf(key.shardHash()), which, node);
   }
@@ -32,7 +32,8 @@ record DiskPoll(KeySpace keys, Map<Integer, Reports> reports) {
   }
 
   /**
-   * The selected disks of a group, each less what the groups on it have stored since the report.
+   * Estimates the current free space on the disks that {@code which} selects for a group: the
+   * reported free space, minus what the groups on each disk have stored since the report.
    *
    * @param usedBytes the current counterpart of {@link Reports#usedBytes}
    */
@@ -53,7 +54,8 @@ record DiskPoll(KeySpace keys, Map<Integer, Reports> reports) {
             .filter(group -> has(group, Reports::all, disk.node()))
             .mapToLong(group -> now.get(group) - before.getOrDefault(group, 0L))
             .sum();
-    // The estimate ignores compression, so only a report can show that it has not helped.
+    // The estimate ignores compression, so assume that compression may still free space
+    // until a report shows otherwise.
     boolean isCompressing = disk.isCompressing() || disk.missingBytes() == 0;
     return new Level(disk.node(), disk.freeBytes() - stored, disk.reserveBytes(), isCompressing);
   }

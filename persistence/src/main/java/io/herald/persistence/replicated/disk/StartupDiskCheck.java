@@ -54,7 +54,9 @@ public record StartupDiskCheck(
 
   /** Gives the nodes of a running cluster time to contact the seeds. */
   public interface BootstrapDelay {
-    /** Whether this node has been able to bootstrap for long enough. */
+    /**
+     * Whether this node has met the conditions for bootstrapping ({@code isAble}) for long enough.
+     */
     boolean hasPassed(boolean isAble);
   }
 
@@ -116,7 +118,10 @@ public record StartupDiskCheck(
     return own;
   }
 
-  /** The old identity stays on the disk until its data is gone, so a crash only repeats this. */
+  /**
+   * Deletes a removed node's data and returns a new identity. The old identity stays on disk until
+   * the data is gone, so the deletion is simply repeated after a crash.
+   */
   private DiskIdentity renewed(DiskIdentity removed) throws IOException {
     LOG.info(
         "This node has been removed from the cluster; it deletes its data and joins as a new node");
@@ -131,7 +136,7 @@ public record StartupDiskCheck(
     return removed.alone(ThreadLocalRandom.current());
   }
 
-  /** Whether the disk has no data, although it may have had some. */
+  /** Whether the disk needs a new member ID, because it is empty but may once have had data. */
   private boolean needsNewId(DiskIdentity own, Collection<NodeStatus> others) throws IOException {
     boolean isSpare =
         own.claims().isEmpty()
@@ -186,7 +191,9 @@ public record StartupDiskCheck(
     }
   }
 
-  /** The seeds may all have been removed since this node joined. */
+  /**
+   * The nodes to poll: the seeds and the registered nodes, since all seeds may have been removed.
+   */
   private List<Endpoint> nodes(Optional<DiskIdentity> stored) {
     return Stream.concat(
             settings.members().stream(),
@@ -248,7 +255,10 @@ public record StartupDiskCheck(
     return cautious;
   }
 
-  /** A superseded replica has no entries of the group that has replaced it. */
+  /**
+   * Whether a replica is missing entries that it acknowledged. If a recovery has replaced its
+   * group, its entries do not count for the new group.
+   */
   private boolean hasLostEntries(DiskIdentity own, int number, Collection<NodeStatus> others)
       throws IOException {
     long last = check(files(own).get(number), id -> own.owns(number, id));
@@ -269,9 +279,9 @@ public record StartupDiskCheck(
     RaftFiles.restoreVote(group);
     AppliedState applied = AppliedState.read(group);
     Map<String, Long> lengths = new HashMap<>(applied.lengths());
-    lengths.keySet().removeIf(isMine.negate()); // it may have split since
+    lengths.keySet().removeIf(isMine.negate()); // the group may have split since
 
-    // The logs that later entries purge may already be deleted.
+    // Do not expect the logs that later entries purge, because they may be deleted already.
     long last =
         StoredEntry.readAll(
             group,

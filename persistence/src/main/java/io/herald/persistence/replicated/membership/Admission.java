@@ -20,12 +20,12 @@ import java.util.stream.Stream;
  * status that each node reports, never on a clock.
  *
  * <ul>
- *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once all seeds
- *       have responded, and so have all nodes of a cluster that have ever contacted one of them. A
+ *   <li>In a new cluster, no node has data. The first seed bootstraps the cluster once it has
+ *       responses from all seeds and from every cluster node that has ever contacted a seed. A
  *       second cluster is therefore never created while the disks of the first are merely offline.
  *   <li>A seed that already has a store needs the same responses, and then bootstraps a cluster
- *       alone. The others copy its store. It does not respond until then, so they cannot bootstrap
- *       one without it.
+ *       alone. The other seeds copy its store. It does not respond to polls until then, so they
+ *       cannot bootstrap a cluster without it.
  *   <li>A node with a new disk copies the data from the existing members and then joins through a
  *       configuration change, which removes the member for its old disk, if any. Until then it has
  *       no vote and does not count toward a quorum.
@@ -74,10 +74,10 @@ public final class Admission {
   }
 
   /**
-   * The nodes that a node without a cluster must ask in addition to its seeds. Only a node that may
-   * bootstrap needs them, and a cluster among its seeds takes precedence.
+   * The nodes that a node without a cluster must poll in addition to its seeds. Empty if the node
+   * may not bootstrap, or if a responding node already belongs to a cluster.
    *
-   * @param answers of the seeds, and of the nodes that they mention
+   * @param answers the statuses of the seeds, and of the nodes that those statuses mention
    */
   public static List<Endpoint> contacts(
       NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> answers) {
@@ -130,7 +130,7 @@ public final class Admission {
     return bootstrap(own, hasStore, seeds, others);
   }
 
-  /** No node that has responded has a cluster. */
+  /** Decides whether to bootstrap a new cluster, given that no responding node belongs to one. */
   private static Entry bootstrap(
       NodeStatus own, boolean hasStore, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
     List<Endpoint> missing =
@@ -251,7 +251,7 @@ public final class Admission {
           : Step.STAY;
     }
     long term = own.map(part -> part.content().lastTerm()).orElse(0L);
-    // A deposed leader does not know that its successor relies on this replica.
+    // Ignore a deposed leader, which cannot know if its successor relies on this replica.
     Optional<GroupStatus> leader = leader(others).filter(part -> part.content().lastTerm() >= term);
     if (leader.isEmpty()) {
       return Step.WAIT;

@@ -5,13 +5,13 @@ import io.herald.config.Endpoint;
 import java.util.List;
 
 /**
- * What the controller has decided ({@link Placement}). Nodes work toward it, but only a group's
- * Raft configuration says who votes, so an outdated copy cannot lose data.
+ * The controller's target placement of replicas ({@link Placement}). Nodes converge on it, but only
+ * a group's Raft configuration determines who votes, so an outdated copy cannot cause data loss.
  *
  * @param version increases with each change; 0 before the first
  * @param nodes the registered nodes, at most one per address
- * @param replicas the nodes that should hold each group; missing or empty if undecided
- * @param groups the number of groups that there should be; the next one splits if there are fewer
+ * @param replicas the nodes that should replicate each group; missing or empty if undecided
+ * @param groups the target number of groups; groups split until it is reached
  */
 public record Assignment(
     long version, List<Node> nodes, List<List<Endpoint>> replicas, int groups) {
@@ -28,7 +28,7 @@ public record Assignment(
     }
   }
 
-  /** The nodes that should hold a group; empty if undecided. */
+  /** The nodes that should replicate a group; empty if undecided. */
   public List<Endpoint> of(int group) {
     return group < replicas.size() ? replicas.get(group) : List.of();
   }

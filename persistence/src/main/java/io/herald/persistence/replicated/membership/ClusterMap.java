@@ -15,27 +15,30 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The groups and nodes of a cluster. Every node stores a copy, and {@linkplain #merge merges} those
- * of the others into it. A copy contains only what a Raft group has committed or a recovery has
- * decided, so it can be old but never wrong.
+ * The groups and nodes of a cluster. Every node stores a copy, and {@linkplain #merge merges} the
+ * other nodes' copies into it. A copy contains only what a Raft group has committed or a recovery
+ * has decided, so it can be outdated but never wrong.
  *
  * @param initialGroups see {@link KeySpace}
  * @param groups by number
- * @param removed the disks that must never take part again, sorted
+ * @param removed the disks that have been permanently removed from the cluster, sorted
  */
 public record ClusterMap(
     int initialGroups, List<Group> groups, List<RaftMember> removed, Assignment assignment) {
   /**
    * One Raft group. A recovery replaces it with a new one that has the same number.
    *
-   * @param generation 0 at bootstrap, and otherwise higher than that of the group that had its keys
-   *     before
+   * @param generation 0 at bootstrap; a group created by a split or recovery has a higher
+   *     generation than its predecessor
    * @param founders the initial members
    * @param recoveredMillis when its keys were last recovered, in epoch milliseconds; 0 = never
    */
   public record Group(
       int number, UUID id, int generation, List<RaftMember> founders, long recoveredMillis) {
-    /** Orders the terms of all groups that have ever had a key. */
+    /**
+     * Combines the generation and a term into an epoch, which increases across splits and
+     * recoveries.
+     */
     public long epoch(long term) {
       return (long) generation << Integer.SIZE | term;
     }
@@ -45,7 +48,7 @@ public record ClusterMap(
       return Integer.toUnsignedLong((int) epoch);
     }
 
-    /** Whether it starts with data that its founders already have in their stores. */
+    /** Whether this group starts with data that its founders already have in their stores. */
     public boolean inheritsData() {
       return generation > 0 || founders.size() == 1;
     }
@@ -111,7 +114,7 @@ public record ClusterMap(
     return assignment.groups() > groups.size() && keys().nextToSplit() == group;
   }
 
-  /** Equal on two nodes exactly if their copies are. */
+  /** A hash of this map, which lets two nodes check whether their copies are equal. */
   public String digest() {
     return UUID.nameUUIDFromBytes(Json.write(this)).toString();
   }
@@ -132,7 +135,7 @@ public record ClusterMap(
         .without(other.removed);
   }
 
-  /** The map after the next split, which the parent's three or more members perform. */
+  /** The map after the next split. The parent's members, at least three, found the new group. */
   public ClusterMap split(List<RaftMember> members) {
     Group parent = group(keys().nextToSplit());
     Group child = parent.successor(groups.size(), members, parent.recoveredMillis());
@@ -159,7 +162,10 @@ public record ClusterMap(
     return new ClusterMap(initialGroups, groups, all, assignment);
   }
 
-  /** Keeps the version if nothing changes. After a recovery, versions exceed any that were lost. */
+  /**
+   * Returns this map with a new assignment, whose version increases only if something has changed.
+   * After a recovery, the version jumps above any version that may have been lost.
+   */
   ClusterMap assigned(List<Assignment.Node> nodes, List<List<Endpoint>> replicas, int count) {
     if (assignment.equals(new Assignment(assignment.version(), nodes, replicas, count))) {
       return this;

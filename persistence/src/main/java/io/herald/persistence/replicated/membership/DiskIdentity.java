@@ -29,13 +29,14 @@ import java.util.stream.Stream;
  * @param changeBytesMax the largest change that this node must be able to read, regardless of the
  *     current settings
  * @param cluster empty until the node has bootstrapped or discovered one
- * @param map this node's copy; present exactly if the cluster is
- * @param claims by group, from before a replica's files are created until its data is deleted
+ * @param map this node's copy of the cluster map; present if and only if {@code cluster} is
+ * @param claims by group. A claim exists from before a replica's files are created until its data
+ *     is deleted
  * @param recovering the groups that a recovery restarts on this node, until they have a claim
- * @param contactedBy the nodes of a cluster that contacted this disk before it had one, or that it
+ * @param contactedBy cluster nodes that contacted this disk before it joined a cluster, or that it
  *     knew under an earlier ID
- * @param copiedMillis when a node of this cluster last found its data directory to be a copy; 0 =
- *     never. All nodes adopt the highest value, which changes the owner of their objects in the
+ * @param copiedMillis when a node of this cluster last detected that its data directory is a copy;
+ *     0 = never. All nodes adopt the highest value, which changes the owner of their objects in the
  *     archive
  */
 public record DiskIdentity(
@@ -116,7 +117,9 @@ public record DiskIdentity(
         .toList();
   }
 
-  /** Returns a copy that belongs to the given cluster, and bootstraps the groups that it founds. */
+  /**
+   * Returns a copy that belongs to a cluster, with claims on the groups that this node must found.
+   */
   public DiskIdentity in(Cluster found) {
     ClusterMap initial = found.initialMap();
     Map<Integer, Claim> founded =
@@ -138,7 +141,7 @@ public record DiskIdentity(
 
   /**
    * The status to report to other nodes. It offers the cluster to new nodes only if this node is
-   * bootstrapping it, is registered in it or holds some of its data.
+   * bootstrapping it, is registered in it or stores some of its data.
    */
   public NodeStatus status(
       String name,
@@ -234,10 +237,12 @@ public record DiskIdentity(
   }
 
   /**
-   * Whether this disk has been removed from a running cluster that has all of its data. Until all
-   * groups confirm that, and after a recovery, it may have the only copy of some messages.
+   * Whether this disk has been removed and its data is safe to delete, because the running cluster
+   * has all of it. The disk may have the only copy of some messages until all groups confirm the
+   * removal, or if there has been a recovery.
    *
-   * @param hasLogs whether the store has any; during a recovery, they outlast their claim
+   * @param hasLogs whether the store contains any logs; during a recovery, logs can exist without a
+   *     claim
    */
   public boolean obsoleteAmong(Collection<NodeStatus> others, boolean hasLogs) {
     Map<Endpoint, NodeStatus> trusted = new HashMap<>();
@@ -256,7 +261,10 @@ public record DiskIdentity(
         && !map.orElseThrow().removed().contains(other.self());
   }
 
-  /** Merges the maps in the statuses that can be trusted, which those maps may restrict further. */
+  /**
+   * Merges the cluster maps from the trusted statuses. A status is skipped if any of those maps
+   * lists its sender as removed.
+   */
   public DiskIdentity learning(Collection<NodeStatus> others) {
     List<NodeStatus> trusted =
         others.stream().filter(this::trusts).filter(other -> other.map().isPresent()).toList();
@@ -270,7 +278,10 @@ public record DiskIdentity(
     return next;
   }
 
-  /** Merges another copy of the map. Each recovery is noticed once, so its group starts once. */
+  /**
+   * Merges another copy of the cluster map. A recovery on this node is recorded only when it first
+   * appears in the map, so the recovered group is started only once.
+   */
   public DiskIdentity learning(ClusterMap other) {
     ClusterMap before = map.orElseThrow();
     ClusterMap merged = before.merge(other);
@@ -311,7 +322,9 @@ public record DiskIdentity(
     return keysFor(group).groupOf(id) == group;
   }
 
-  /** The group whose replica here still has the keys of another, because it has not split yet. */
+  /**
+   * The ancestor group whose local replica has not split yet, and so still has this group's keys.
+   */
   public Optional<Integer> covering(int group) {
     return Claim.covering(claims, map.orElseThrow().keys(), group);
   }
@@ -341,7 +354,9 @@ public record DiskIdentity(
         && covering(group).isEmpty();
   }
 
-  /** Whether a key must outlast its replica, because a recovery on this node starts from it. */
+  /**
+   * Whether a persistence ID's data must be kept, because a recovery on this node starts from it.
+   */
   public boolean recovers(String id) {
     return recovering.contains(map.orElseThrow().keys().groupOf(id));
   }
@@ -369,10 +384,11 @@ public record DiskIdentity(
   }
 
   /**
-   * Passes keys from a replica to the last group of a map that {@link #splits} it.
+   * Performs a split: passes keys from the parent's replica to the new group, which is the last
+   * group in {@code entry}. See {@link #splits}.
    *
-   * @param hasData whether the store durably has all of their data. Otherwise even a founder joins
-   *     the new group like a node that has lost its replica
+   * @param hasData whether the store durably contains all data of those keys. If not, even a
+   *     founder joins the new group like a node that has lost its replica
    */
   public DiskIdentity splitting(int parent, ClusterMap entry, boolean hasData) {
     int groups = entry.groups().size();
@@ -383,7 +399,10 @@ public record DiskIdentity(
         : next;
   }
 
-  /** Shrinks a claim to that of a snapshot's source. Splits that are skipped bootstrap nothing. */
+  /**
+   * Shrinks a claim to match the replica that a snapshot came from. This node does not bootstrap
+   * the groups created by the splits that it skips this way.
+   */
   public DiskIdentity skipping(int group, ClusterMap theirs, int groups) {
     Claim own = claim(group).orElseThrow();
     return learning(theirs)

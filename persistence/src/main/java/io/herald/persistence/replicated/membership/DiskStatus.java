@@ -12,7 +12,6 @@ import io.herald.persistence.journal.DiskSpace.Level;
  */
 public record DiskStatus(
     long totalBytes, long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {
-  /** How full the disk of this node is. */
   public Level level(Endpoint node) {
     return new Level(node.toString(), freeBytes, reserveBytes, compresses);
   }

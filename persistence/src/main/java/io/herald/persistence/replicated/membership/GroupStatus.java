@@ -8,12 +8,12 @@ import java.util.UUID;
 /**
  * The status of one replica of a group.
  *
- * @param self the member that holds the replica
+ * @param self the member that stores the replica
  * @param committed its commit index
  * @param members the members in its latest configuration
  * @param joining the members being added by a configuration change in progress
- * @param leaving the members being removed by it
- * @param since the index of that configuration
+ * @param leaving the members being removed by that change
+ * @param since the log index of the latest configuration
  * @param confirmed the last entry that each member is known to have stored
  */
 public record GroupStatus(
@@ -31,7 +31,8 @@ public record GroupStatus(
   /**
    * What a replica has stored.
    *
-   * @param lastTerm with {@code lastIndex}, its last entry, committed or not
+   * @param lastTerm the term of its last entry, committed or not; {@code lastIndex} is that entry's
+   *     index
    * @param bytes the approximate size of its data, or {@link #UNMEASURED} soon after a start
    * @param copiedPercent 100 unless a catch-up is incomplete
    * @param intact whether none of its logs is damaged
@@ -59,8 +60,8 @@ public record GroupStatus(
   }
 
   /**
-   * Whether the given member belongs to the group. A pending change that adds a member may be lost
-   * if the leader fails.
+   * Whether the given member belongs to the group. A member that is still being added does not
+   * count, because that change may be lost if the leader fails.
    */
   public boolean hasMember(RaftMember member) {
     return members.contains(member) && !joining.contains(member);

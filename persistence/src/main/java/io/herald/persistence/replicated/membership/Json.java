@@ -28,7 +28,9 @@ public final class Json {
 
   private Json() {}
 
-  /** Addresses are strings, because the bean properties of an endpoint would query DNS. */
+  /**
+   * Parses an endpoint. Endpoints are encoded as strings, because their getters would query DNS.
+   */
   private static final class EndpointParser extends JsonDeserializer<Endpoint> {
     @Override
     public Endpoint deserialize(JsonParser parser, DeserializationContext context)

@@ -64,7 +64,9 @@ public record KeySpace(int initialGroups, int groups) {
     return parent(groups).orElseThrow();
   }
 
-  /** The group that has the keys of a possibly later one: itself, or one of its ancestors. */
+  /**
+   * The group that has a group's keys now: the group itself if it exists yet, or else an ancestor.
+   */
   public int holderOf(int group) {
     return group < groups ? group : holderOf(parent(group).orElseThrow());
   }
@@ -75,7 +77,10 @@ public record KeySpace(int initialGroups, int groups) {
         .anyMatch(child -> parent(child).equals(OptionalInt.of(group)));
   }
 
-  /** The number of groups that gives each node one to lead, with all data groups of equal size. */
+  /**
+   * The number of groups needed so that each node can lead one and all data groups are equal in
+   * size.
+   */
   int groupsFor(int nodes) {
     return 1 + modulusFor(Math.max(nodes, groups - 1));
   }

@@ -7,10 +7,10 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * What a node has measured of its disk and its links.
+ * The disk and network latencies that a node has measured.
  *
  * @param fsyncMillis the longest recent wait for an fsync of a Raft log; 0 while nothing is written
- * @param roundTrips to the nodes that answered their last probe
+ * @param roundTrips the round-trip times to the nodes that answered their last probe
  */
 public record Latencies(long fsyncMillis, List<RoundTrip> roundTrips) {
   public record RoundTrip(Endpoint node, long millis) {}

@@ -17,11 +17,11 @@ import java.util.stream.Stream;
  * @param disk empty if its data directory is missing
  * @param cluster empty unless the node has data from a cluster or is registered in it
  * @param clusterId the cluster that it has joined, even without data; otherwise empty
- * @param map omitted if the requesting node has the same
- * @param claims see {@link DiskIdentity}, also for {@code recovering}
+ * @param map its cluster map; omitted if the requesting node has an identical copy
+ * @param claims see {@link DiskIdentity}, which also describes {@code recovering}
  * @param parts the statuses of its running replicas
  * @param quarantined the groups whose replica on this node is damaged and has no vote
- * @param contactedBy see {@link DiskIdentity}, also for {@code copiedMillis}
+ * @param contactedBy see {@link DiskIdentity}, which also describes {@code copiedMillis}
  */
 public record NodeStatus(
     String name,
@@ -41,14 +41,14 @@ public record NodeStatus(
     long copiedMillis) {
 
   /**
-   * What a node knows only while it is running.
+   * The part of a node's status that exists only while the node is running.
    *
    * @param leaders the leaders that its replicas know of, by group
-   * @param contacts the number of nodes that it reaches on both ports
+   * @param contacts the number of nodes that it reaches on both the Raft port and the cluster port
    * @param unstable the nodes to which its connections keep breaking
    * @param archiveProof shows which archive it can read; empty if it has none or cannot read it
    * @param stopped whether it has stopped replicating until its next restart
-   * @param archiveId that of the archive that it has last read; 0 if it has read none
+   * @param archiveId the ID of the archive that it last read; 0 if it has read none
    */
   public record Activity(
       Map<Integer, KnownLeader> leaders,

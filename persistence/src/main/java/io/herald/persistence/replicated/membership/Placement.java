@@ -34,12 +34,12 @@ import java.util.stream.Stream;
 public final class Placement {
   public static final int REPLICATION_FACTOR = 3;
 
-  /** The most replicas with messages on one node, because each has threads and buffers. */
+  /** The maximum number of data replicas per node. Each replica needs threads and buffers. */
   public static final int REPLICAS_MAX = 12;
 
   static final int METADATA_VOTERS_MAX = 5;
 
-  /** The most groups that are rebalanced at a time. Repairs are not limited. */
+  /** The maximum number of groups that are rebalanced at a time. Repairs are not limited. */
   static final int MOVES_MAX = 16;
 
   /** A move is canceled if its target has been silent for this long. */
@@ -49,7 +49,8 @@ public final class Placement {
       Comparator.comparing(Endpoint::host).thenComparingInt(Endpoint::port);
 
   /**
-   * Replicas leave a disk that is fuller than this. The gap to the next limit stops their return.
+   * Replicas are moved off a disk that is fuller than this. The gap to {@code USAGE_LOW} keeps them
+   * from moving straight back.
    */
   private static final double USAGE_HIGH = 0.8;
 
@@ -62,11 +63,11 @@ public final class Placement {
   private final ClusterMap map;
   private final Map<Endpoint, Duration> silences;
   private final Map<Endpoint, Assignment.Node> nodes = new HashMap<>();
-  private final List<Boolean> led; // by group
+  private final List<Boolean> led; // by group: whether it has a leader
   private final long[] bytes; // by group
-  private final List<List<Endpoint>> members; // by group; an estimate unless it is led
+  private final List<List<Endpoint>> members; // by group; estimated if it has no leader
   private final List<List<Endpoint>> replicas = new ArrayList<>(); // by group
-  private final Map<Endpoint, Integer> counts = new HashMap<>(); // of replicas with messages
+  private final Map<Endpoint, Integer> counts = new HashMap<>(); // data replicas per node
   private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // only targets of moves
   private final Set<String> zones = new HashSet<>();
   private final List<Endpoint> withoutArchive;
@@ -76,8 +77,8 @@ public final class Placement {
   /**
    * The result of a round.
    *
-   * @param map equal to the surveyed one if there is nothing to do
-   * @param warnings about what cannot be done, for the operator
+   * @param map the new cluster map; equal to the surveyed map if there is nothing to do
+   * @param warnings tell the operator what cannot be done
    * @param obstacles by group, the warning that explains why its replicas cannot move
    */
   public record Plan(ClusterMap map, List<String> warnings, Map<Integer, String> obstacles) {}
@@ -97,9 +98,9 @@ public final class Placement {
   /**
    * Plans the next step.
    *
-   * @param survey of all nodes, including this one
-   * @param silences for how long each node that is down has not responded or replicated
-   * @param replaceAfter the silence after which a node's replicas are rebuilt; 0 = never
+   * @param survey the statuses of all nodes, including this one
+   * @param silences how long each down node has been down (not responding or not replicating)
+   * @param replaceAfter the downtime after which a node's replicas are rebuilt; 0 = never
    * @param isCalm whether the cluster has been stable for long enough to split and rebalance
    */
   public static Plan plan(
@@ -141,7 +142,7 @@ public final class Placement {
     return new Plan(next.without(gone), List.copyOf(warnings), Map.copyOf(obstacles));
   }
 
-  /** A new disk takes over the replicas of its address. */
+  /** Registers the responding nodes. A new disk inherits the replicas assigned to its address. */
   private void register() {
     map.nodes().forEach(node -> nodes.put(node.address(), node));
     survey
@@ -158,7 +159,7 @@ public final class Placement {
                   new Assignment.Node(
                       status.self(), status.zone(), keepsState ? known.state() : NodeState.ACTIVE));
             });
-    // Members that have been silent since the bootstrap.
+    // Also register the members that have not responded since the bootstrap.
     survey
         .groups()
         .filter(group -> isLed(group) && map.assignment().of(group).isEmpty())
@@ -224,7 +225,10 @@ public final class Placement {
     return Stream.concat(replicas.stream(), members.stream()).anyMatch(all -> all.contains(node));
   }
 
-  /** A disk that has left is banned permanently, so every group must confirm that it is surplus. */
+  /**
+   * Whether a node's removal is complete. Its disk is then banned permanently, so every group must
+   * first confirm that it no longer needs the disk.
+   */
   private boolean hasLeft(Assignment.Node node) {
     return node.state() == NodeState.LEAVING
         && isSilentFor(node.address(), Duration.ZERO)
@@ -232,7 +236,10 @@ public final class Placement {
         && survey.isReleased(node.member());
   }
 
-  /** Nodes whose replicas have all been rebuilt no longer count. */
+  /**
+   * Whether automatic repair is suspended because at least a third of the nodes are down. Inactive
+   * nodes whose replicas have all been rebuilt are not counted.
+   */
   private boolean isSuspended() {
     List<Endpoint> counted =
         nodes.keySet().stream().filter(node -> isActive(node) || isNeeded(node)).toList();
@@ -292,7 +299,10 @@ public final class Placement {
     obstacles.putIfAbsent(group, warning);
   }
 
-  /** A member that is being removed stays until all assigned replicas are intact. */
+  /**
+   * Warns if a member cannot be removed yet, because an assigned node is down or has a failing
+   * disk.
+   */
   private void checkSurplus(int group) {
     List<Endpoint> assigned = replicas.get(group);
     List<Endpoint> leaving =
@@ -313,7 +323,10 @@ public final class Placement {
     }
   }
 
-  /** A node without contacts is starting, and may not have tried its archive yet. */
+  /**
+   * Warns about nodes that have not read the cluster's archive. A node without contacts is skipped,
+   * because it is still starting and may not have tried yet.
+   */
   private void checkArchives() {
     for (Endpoint node : withoutArchive) {
       if (survey.statuses().get(node).activity().contacts() > 0) {
@@ -391,7 +404,10 @@ public final class Placement {
                 && writableBytes(node) > bytes[group]));
   }
 
-  /** After any one failure, a group must still have a replica that can read evicted messages. */
+  /**
+   * Whether this node would be the group's second replica without archive access. After any single
+   * failure, a group must still have a replica that can read evicted messages.
+   */
   private boolean losesArchive(int group, Endpoint node) {
     return weight(group) > 0
         && withoutArchive.contains(node)
@@ -412,7 +428,10 @@ public final class Placement {
     return !isHealthy(node) && survey.disk(node).isPresent() && spareBytes(node) <= 0;
   }
 
-  /** Like a publish, a missing replica may use the reserve, at the expense of finished messages. */
+  /**
+   * The space available for rebuilding a missing replica. Like a publish, the rebuild may use the
+   * reserve, which causes finished messages to be deleted.
+   */
   private long writableBytes(Endpoint node) {
     return survey.disk(node).map(disk -> disk.level(node).writableBytes()).orElse(0L)
         - incomingBytes.getOrDefault(node, 0L);
@@ -424,7 +443,8 @@ public final class Placement {
   }
 
   /**
-   * The share of a disk that is used or reserved once its moves and some more bytes have arrived.
+   * The fraction of a disk that will be used or reserved after incoming moves and {@code
+   * moreBytes}.
    */
   private double usage(Endpoint node, long moreBytes) {
     return survey
@@ -466,9 +486,9 @@ public final class Placement {
   }
 
   /**
-   * Returns whether the next group should split. Splitting first makes the moves smaller, but adds
-   * replicas to the nodes that already have the most. A member with a bad disk may delay the split,
-   * so the moves go first in that case.
+   * Plans rebalancing moves, and returns whether the next group should split. Splitting first makes
+   * the moves smaller, but adds replicas to the nodes that already have the most. If a member has a
+   * bad disk, which may delay the split, the moves go first.
    */
   private boolean rebalanceOrSplit() {
     if (maySplit(2 * REPLICATION_FACTOR)
@@ -503,9 +523,9 @@ public final class Placement {
   /**
    * A possible move of one replica.
    *
-   * @param relievesDisk whether it frees a nearly full disk
+   * @param relievesDisk whether it frees space on a nearly full disk
    * @param countGap how many more replicas the source has than the target
-   * @param usageGap the same for the used share of their disks
+   * @param usageGap how much higher the source's disk usage is than the target's, as a fraction
    */
   private record Move(
       int group,
@@ -522,7 +542,10 @@ public final class Placement {
             .thenComparingDouble(Move::usageGap);
   }
 
-  /** A node receives one replica at a time. */
+  /**
+   * The most beneficial move. Nodes that are already receiving a replica are not considered as
+   * targets.
+   */
   private Optional<Move> bestMove(List<Integer> settled) {
     List<Endpoint> idle =
         nodes.keySet().stream()
@@ -542,7 +565,10 @@ public final class Placement {
     return moves.stream().max(Move.BY_GAIN);
   }
 
-  /** The targets are sorted by load, so the first improvement is the best if only counts matter. */
+  /**
+   * Collects the beneficial moves of one replica. If only replica counts matter, the first one
+   * found is the best, because the targets are sorted by load.
+   */
   private void addMoves(
       int group, Endpoint from, boolean needsSpace, List<Endpoint> targets, List<Move> moves) {
     boolean isMisplaced =
@@ -590,7 +616,10 @@ public final class Placement {
         : Optional.empty();
   }
 
-  /** An even number would tolerate no more failures. */
+  /**
+   * The size of the metadata group. It is odd, because an even size tolerates no additional
+   * failure.
+   */
   private static int metadataVoters(int nodes) {
     return nodes < METADATA_VOTERS_MAX ? REPLICATION_FACTOR : METADATA_VOTERS_MAX;
   }

@@ -9,15 +9,15 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Decides which nodes to ask for their status, at a rate that does not grow with the cluster.
- * Elections and changes of the map are announced, so this only has to notice silence and lost
- * announcements. Reads no clock: callers pass monotonic nanoseconds. Not thread-safe.
+ * Decides which nodes to poll for their status, at a rate that does not grow with the cluster.
+ * Elections and cluster map changes are announced, so polling only has to detect unresponsive nodes
+ * and lost announcements. Reads no clock: callers pass monotonic nanoseconds. Not thread-safe.
  */
 public final class PollSchedule {
   /** The time between two calls of {@link #due}. */
   public static final Duration TICK = Duration.ofMillis(500);
 
-  /** The time between two routine requests to the same node, at least. */
+  /** The minimum time between two routine polls of the same node. */
   static final Duration INTERVAL = Duration.ofSeconds(3);
 
   /** The number of nodes other than neighbors that are asked per tick. */
@@ -32,9 +32,9 @@ public final class PollSchedule {
   }
 
   /**
-   * The nodes to ask now. A node that has never been asked is always due.
+   * The nodes to poll now. A node that has never been polled is always due.
    *
-   * @param neighbors those that share a group with this node; all of them for the controller
+   * @param neighbors the nodes that share a group with this node; all nodes if it is the controller
    */
   public List<Endpoint> due(Set<Endpoint> others, Set<Endpoint> neighbors, long nanos) {
     askedNanos.keySet().retainAll(others);

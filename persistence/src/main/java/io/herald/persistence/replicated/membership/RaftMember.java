@@ -15,7 +15,6 @@ import java.util.random.RandomGenerator;
 public record RaftMember(String disk, Endpoint node) {
   private static final char AT = '@';
 
-  /** A member with a new disk ID. */
   public static RaftMember create(Endpoint node, RandomGenerator random) {
     return new RaftMember(Long.toHexString(random.nextLong()), node);
   }

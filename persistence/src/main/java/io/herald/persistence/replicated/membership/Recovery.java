@@ -32,8 +32,9 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
   private record Candidate(
       RaftMember member, Source source, long bytes, int heldBy, Content content, int replicas) {
     /**
-     * Only a complete replica has all that its log says, so the others rank by what they store. An
-     * ancestor's replica is older than any of the group itself.
+     * Orders candidates from worst to best. Complete replicas are compared by their Raft logs.
+     * Incomplete ones may lack data that their logs list, so they are compared by stored bytes. A
+     * replica of an ancestor group is older than any replica of the group itself.
      */
     static final Comparator<Candidate> BEST_LAST =
         Comparator.comparing(Candidate::source, Comparator.reverseOrder())
@@ -52,12 +53,12 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
   /**
    * Plans a recovery.
    *
-   * @param survey of all nodes, which have the same map
+   * @param survey the statuses of all nodes, which must have the same cluster map
    * @param responding the nodes that respond in any way, even with an empty disk
    * @param stored the bytes that each node of the survey stores, by group
    * @param nowMillis in epoch milliseconds
    * @throws IllegalStateException with a message for the operator, if a recovery is unsafe or
-   *     needless
+   *     unnecessary
    */
   public static Recovery of(
       Survey survey,

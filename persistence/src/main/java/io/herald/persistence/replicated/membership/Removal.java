@@ -10,7 +10,8 @@ import java.util.stream.IntStream;
 /**
  * The rules for {@code herald cluster remove}, for a node that is running or dead. A removal names
  * a disk, so it never affects a new node at the same address. {@link Placement} moves the replicas.
- * All methods throw an IllegalStateException with a message for the operator if they refuse.
+ * All methods reject a request by throwing an IllegalStateException with a message for the
+ * operator.
  */
 public final class Removal {
   private Removal() {}
@@ -67,7 +68,7 @@ public final class Removal {
     }
   }
 
-  /** Returns the map in which the disk stays. Moves that have begun continue. */
+  /** Returns the map with the disk's removal canceled. Moves that have already begun continue. */
   public static ClusterMap cancel(ClusterMap map, RaftMember disk) {
     NodeState state =
         state(map, disk)
@@ -80,9 +81,10 @@ public final class Removal {
   }
 
   /**
-   * Reports how far a removal has come. It is complete only if every group confirms that.
+   * Reports the progress of a removal, which is complete only when every group has released the
+   * disk.
    *
-   * @param plan for this survey
+   * @param plan the placement plan for this survey
    */
   public static ClusterLayout.Removal progress(
       Survey survey, RaftMember disk, Placement.Plan plan) {
@@ -121,13 +123,16 @@ public final class Removal {
     return Optional.of("Raft group %d has no leader that responds".formatted(group));
   }
 
-  /** The address may also be that of an earlier disk, which only this one would replace. */
+  /**
+   * Whether a group has a member or an assignment at this address. The member may be an earlier
+   * disk, which only the disk that is being removed would replace.
+   */
   private static boolean hasAddress(Survey survey, int group, Endpoint address) {
     return survey.presumedNodes(group).contains(address)
         || survey.map().assignment().of(group).contains(address);
   }
 
-  /** Empty if the disk has been removed, or another has its address. */
+  /** A disk's state; empty if it has been removed, or if another disk now has its address. */
   private static Optional<NodeState> state(ClusterMap map, RaftMember disk) {
     return map.node(disk.node())
         .filter(node -> node.member().equals(disk))

@@ -43,7 +43,7 @@ public final class Survey {
     return map;
   }
 
-  /** Those of the nodes that respond. */
+  /** The statuses of the responding nodes. */
   public Map<Endpoint, NodeStatus> statuses() {
     return statuses;
   }
@@ -71,7 +71,9 @@ public final class Survey {
     return newest(group).map(GroupStatus::members);
   }
 
-  /** The {@link #members}, or else an estimate. Nothing irreversible may follow from it. */
+  /**
+   * The {@link #members} if known, or else an estimate. Never base an irreversible step on this.
+   */
   List<RaftMember> presumedMembers(int group) {
     return members(group).orElseGet(() -> expectedMembers(group));
   }
@@ -156,7 +158,7 @@ public final class Survey {
         .toList();
   }
 
-  /** Whether a disk's node responds with that disk. */
+  /** Whether the node at a member's address responds and still has that member's disk. */
   boolean responds(RaftMember disk) {
     NodeStatus status = statuses.get(disk.node());
     return status != null && status.self().equals(disk);
@@ -201,7 +203,7 @@ public final class Survey {
     List<GroupStatus> all = parts(part.number());
     if (leader(part.number()).isPresent()) {
       return true;
-    } else if (part.content().lastIndex() < 0) { // it knows only the founders, if any members
+    } else if (part.content().lastIndex() < 0) { // an empty replica knows at most the founders
       GroupStatus longest = Collections.max(all, BY_LOG);
       return all.stream()
           .anyMatch(
@@ -216,7 +218,10 @@ public final class Survey {
     return part.members().contains(part.self()) && !part.leaving().contains(part.self());
   }
 
-  /** Whether a group can elect a leader. A change of members needs the old and the new majority. */
+  /**
+   * Whether a group can elect a leader. During a membership change, this requires a majority of
+   * both the old and the new members.
+   */
   public boolean hasQuorum(int group) {
     Optional<GroupStatus> candidate =
         leader(group).or(() -> parts(group).stream().filter(Survey::mayStand).max(BY_LOG));
@@ -236,7 +241,7 @@ public final class Survey {
     return 2 * voters.stream().filter(voter -> canVote(voter, group)).count() > voters.size();
   }
 
-  /** Why a group cannot serve requests and what helps; empty if it only needs an election. */
+  /** Why a group cannot serve requests, and how to fix that; empty if it only needs an election. */
   public Optional<String> problem(int group) {
     List<RaftMember> members = presumedMembers(group);
     if (hasQuorum(group)) {
@@ -253,7 +258,7 @@ public final class Survey {
     }
     List<Endpoint> down =
         map.nodes().stream().map(Assignment.Node::address).filter(node -> !isUp(node)).toList();
-    if (members(group).isEmpty() && !down.isEmpty()) { // it may have been moving
+    if (members(group).isEmpty() && !down.isEmpty()) { // its replicas may have been moving
       return Optional.of(
           "Raft group %d has no quorum: no replica is online, and its data may be on any node that is down. %s"
               .formatted(group, advice(down)));
@@ -290,7 +295,7 @@ public final class Survey {
   /**
    * The nodes and groups of the cluster that a node is waiting to join, for the operator.
    *
-   * @param answers of the nodes that it has asked
+   * @param answers the statuses of the nodes that it has polled
    */
   public static ClusterLayout layoutAmong(Map<Endpoint, NodeStatus> answers) {
     return answers.values().stream()

@@ -1,5 +1,5 @@
 /**
- * Who the members are, and which of them holds which group. Rules and records without clocks,
- * threads or Ratis types.
+ * Cluster membership and the placement of Raft groups on nodes. Contains only rules and records,
+ * without clocks, threads or Ratis types.
  */
 package io.herald.persistence.replicated.membership;

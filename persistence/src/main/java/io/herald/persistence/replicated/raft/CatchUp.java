@@ -33,7 +33,10 @@ final class CatchUp {
   /** The number of log positions per request. */
   private static final int LOGS_PER_REQUEST = 256;
 
-  /** Shorter than the time after which the other replica considers a catch-up abandoned. */
+  /**
+   * The longest wait for compression before each page. It is shorter than the time after which the
+   * other replica considers a catch-up abandoned.
+   */
   private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
 
   private final EmbeddedStore store;
@@ -41,7 +44,7 @@ final class CatchUp {
   private final Source source;
   private volatile long bytes;
   private volatile long originalBytes;
-  private String withoutFiles = ""; // the last log with a file that could not be used
+  private String withoutFiles = ""; // a log to fetch as events, because its file was unusable
 
   /** The other replica. */
   interface Source {
@@ -107,7 +110,8 @@ final class CatchUp {
 
   private void fetchFrom(List<Position> wanted) throws IOException {
     while (!wanted.isEmpty()) {
-      // Events arrive uncompressed, so outrunning the compressor could fill a large enough disk.
+      // Wait for the compressor. Events arrive uncompressed, and could otherwise fill a disk
+      // that has enough space for the compressed data.
       store.compression().awaitBacklog(disk.freeBytes(), PAUSE_MAX);
       Page page = read(wanted);
       apply(page.changes());
@@ -125,7 +129,8 @@ final class CatchUp {
   }
 
   private Page read(List<Position> positions) throws IOException {
-    // As events, a damaged file is either still readable or reported on the other replica.
+    // If a log's file was unusable, request its events instead. The other replica can then
+    // either still read them or report the damage.
     Page page =
         positions.get(0).persistenceId().equals(withoutFiles)
             ? source.read(positions.subList(0, 1), false)
@@ -141,7 +146,9 @@ final class CatchUp {
     source.throttle(size);
   }
 
-  /** Returns the position after the file that a page offers; empty if none was added. */
+  /**
+   * Fetches the file that a page offers. Returns the position after it; empty if no file was added.
+   */
   private Optional<Position> fetchFile(Page page, Supplier<CopyTarget> target) throws IOException {
     if (page.progress().file().isEmpty()) {
       return Optional.empty();
@@ -201,7 +208,9 @@ final class CatchUp {
     }
   }
 
-  /** Calls the other replica where an IOException would be attributed to the local disk. */
+  /**
+   * Calls the other replica and wraps any IOException, so that it is not blamed on the local disk.
+   */
   private static <T> T unchecked(EmbeddedStore.Blocking<T> call) {
     try {
       return call.run();

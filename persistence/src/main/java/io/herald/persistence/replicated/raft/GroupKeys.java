@@ -11,8 +11,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Selects the persistence IDs of this node's replica of a group, which shrink with each split
- * ({@link Claim}). Thread-safe.
+ * Selects the persistence IDs that belong to this node's replica of a group. That set shrinks with
+ * each split ({@link Claim}). Thread-safe.
  */
 public record GroupKeys(StoredIdentity identity, int group) implements Predicate<String> {
   /**

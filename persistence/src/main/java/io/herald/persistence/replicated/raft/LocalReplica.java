@@ -57,12 +57,15 @@ public final class LocalReplica {
   private static final Logger LOG = LoggerFactory.getLogger(LocalReplica.class);
 
   /**
-   * The leader responds only after it has transferred its entire store, and serves one node at a
-   * time.
+   * The interval between membership requests. They are repeated without waiting, because the leader
+   * responds only after it has transferred its entire store, and serves one node at a time.
    */
   private static final long ASK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** Updates fail briefly during elections and other changes of members. */
+  /**
+   * How long updates may fail before a warning. Brief failures are normal during elections and
+   * membership changes.
+   */
   private static final long WARN_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final int number;
@@ -76,14 +79,14 @@ public final class LocalReplica {
   private RaftTransport transport;
   private Executor calls;
   private volatile RaftServer server; // null until Raft has started
-  private volatile Optional<ReplicaStateMachine> machine = Optional.empty(); // of the local replica
+  private volatile Optional<ReplicaStateMachine> machine = Optional.empty();
   private volatile Optional<GroupStatus> seenLeader =
       Optional.empty(); // used while this replica is not a member
   private volatile Admission.Step step =
       Admission.Step.WAIT; // the last step chosen while there was a leader
   private volatile boolean hasWithdrawn;
-  private long formerBytes; // guarded by this
-  private long updatedNanos = System.nanoTime(); // or when a failure was last logged
+  private long formerBytes; // bytes applied by earlier state machines; guarded by this
+  private long updatedNanos = System.nanoTime(); // the last successful update or warning
   private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
 
   /**
@@ -174,9 +177,7 @@ public final class LocalReplica {
       RaftServer.Division own = division();
       RaftConfiguration members = own.getRaftConf();
       long committed =
-          own.getRaftLog()
-              .getLastCommittedIndex(); // read this first, before followers acknowledge more
-      // entries
+          own.getRaftLog().getLastCommittedIndex(); // read before the followers' indexes
       return Optional.of(
           new GroupStatus(
               number,
@@ -194,7 +195,7 @@ public final class LocalReplica {
                   .filter(any -> withProgress)
                   .map(running -> running.content(own.getRaftLog()))
                   .orElse(GroupStatus.Content.UNKNOWN)));
-    } catch (IOException | IllegalStateException notJoined) { // or Raft is about to read its log
+    } catch (IOException | IllegalStateException notJoined) { // or Raft has not read its log yet
       return Optional.empty();
     }
   }
@@ -248,7 +249,10 @@ public final class LocalReplica {
     return isMember() && machine.filter(own -> !own.isCopying()).isPresent();
   }
 
-  /** Omits the progress of the members, which is too costly for the periodic checks. */
+  /**
+   * This replica's status if it is a member. Omits the members' progress, which is too costly to
+   * poll.
+   */
   private Optional<GroupStatus> asMember() {
     return part(false).filter(own -> own.hasMember(self));
   }
@@ -277,7 +281,7 @@ public final class LocalReplica {
   }
 
   /**
-   * Whether the group has a leader and more than one member, or this node cannot help with that.
+   * Whether the group has a leader and more than one member, or this node has stopped replicating.
    */
   public boolean hasPlace() {
     return hasWithdrawn || (!isQuarantined && members().size() > 1 && leader().isPresent());
@@ -340,7 +344,7 @@ public final class LocalReplica {
   /**
    * Records the statuses of the other replicas, and joins or leaves the group if necessary.
    *
-   * @param refetch asks them again, because only current statuses may justify a change
+   * @param refetch polls the other replicas again, because a change requires up-to-date statuses
    */
   public void update(Collection<GroupStatus> others, Supplier<Collection<GroupStatus>> refetch)
       throws IOException {
@@ -403,13 +407,16 @@ public final class LocalReplica {
 
   private Admission.Step nextStep(Collection<GroupStatus> others) {
     observe(others);
-    // Only the step of a replica that is not a member depends on its log.
+    // Read the full status only for a non-member, whose next step depends on its log.
     Optional<GroupStatus> own =
         part(false).map(brief -> brief.hasMember(self) ? brief : part().orElse(brief));
     return Admission.next(self, own, others, identity.map().wants(number, self));
   }
 
-  /** The first PASS deletes any data that a split or a recovery has left behind. */
+  /**
+   * Whether a step creates or deletes the local replica. The first PASS counts, because it deletes
+   * any data that a split or a recovery has left behind.
+   */
   private boolean changesReplica(Admission.Step next) {
     return switch (next) {
       case STAY, WAIT -> false;
@@ -437,7 +444,7 @@ public final class LocalReplica {
     }
   }
 
-  /** Whether a recovery has replaced the group, so that it needs {@link #succeed}. */
+  /** Whether a recovery has replaced the group, in which case {@link #succeed} must be called. */
   public boolean isSuperseded() {
     return !identity.map().group(number).equals(group.definition());
   }

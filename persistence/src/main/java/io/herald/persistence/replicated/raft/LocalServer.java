@@ -31,7 +31,7 @@ public final class LocalServer {
   private final RaftTransport transport;
   private final RaftBudget budget;
   private volatile RaftServer server;
-  private volatile boolean hasResumed; // the replicas that were on disk have started
+  private volatile boolean hasResumed; // true once the replicas found on disk have started
 
   /**
    * Creates an instance that is inactive until {@link #start}.
@@ -129,7 +129,8 @@ public final class LocalServer {
     // follower notices a silent leader after one to two timeouts. See decision 37.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence * 2 / 5));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence * 2 / 3));
-    // A leader that has lost its quorum may have the longest log, so it must run again soon.
+    // A leader that has lost its quorum may have the longest log, so it must be able to
+    // stand for election again soon.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(silence));
     RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(RETRY_MILLIS));
     long first = settings.usualSilenceMillis(); // a node that is starting has no leader yet
@@ -156,7 +157,10 @@ public final class LocalServer {
     return properties;
   }
 
-  /** Ratis reads the properties of a new replica after it has requested the state machine. */
+  /**
+   * Sets the memory limits for a new replica. This works because Ratis reads a replica's properties
+   * after it has requested the state machine.
+   */
   private void assignShare(RaftGroupId id) {
     if (hasResumed) {
       List<String> all = budget.replicas();
@@ -165,7 +169,9 @@ public final class LocalServer {
     }
   }
 
-  /** By default, Ratis caches 200 MB of each group's log and queues 64 MB for the disk. */
+  /**
+   * Lowers the Ratis defaults, which cache 200 MB of each group's log and queue 64 MB for the disk.
+   */
   private void limitMemory(RaftProperties properties, double share) {
     long heap = Runtime.getRuntime().maxMemory();
     long segment = RaftBudget.segmentBytes(share, heap, settings.keptLogBytes());

@@ -41,7 +41,7 @@ public final class Proposal implements Message {
   private final long term;
   private final List<Change> changes;
   private final int bytes;
-  private ByteBuffer plain; // null once there is content
+  private ByteBuffer plain; // the uncompressed entry; null once content is set
   private ByteString content;
 
   /** A change, and the future that completes when this node has applied it. */
@@ -102,7 +102,7 @@ public final class Proposal implements Message {
     return changes;
   }
 
-  /** A change that commits a new map: an assignment of the controller, or a split of this group. */
+  /** A change that commits a new cluster map: either a new assignment or a split of this group. */
   public static ByteBuffer mapChange(ClusterMap map) {
     byte[] json = Json.write(map);
     return ByteBuffer.allocate(1 + json.length).put(MAP).put(json).flip();
@@ -177,12 +177,15 @@ public final class Proposal implements Message {
     return changes;
   }
 
-  /** The size before compression, which is an upper bound for that of the entry. */
+  /** The size before compression, which is an upper bound on the size of the Raft log entry. */
   int bytes() {
     return bytes;
   }
 
-  /** The first call compresses, so that no writer waits for that at the {@link ProposalQueue}. */
+  /**
+   * Compresses lazily on the first call, so that compression does not block writers at the {@link
+   * ProposalQueue}.
+   */
   @Override
   public synchronized ByteString getContent() {
     if (content == null) {

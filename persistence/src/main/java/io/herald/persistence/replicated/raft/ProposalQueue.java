@@ -28,7 +28,7 @@ public final class ProposalQueue {
   /** Ratis rejects a proposal if more than 64 MiB are in flight. */
   private static final int IN_FLIGHT_BYTES_MAX = 32 << 20;
 
-  /** Longer than the timeout of a request to a slow follower. */
+  /** The timeout of a change. It is longer than the timeout of a request to a slow follower. */
   static final Duration EXPIRY = Duration.ofSeconds(40);
 
   private final int group;
@@ -165,7 +165,7 @@ public final class ProposalQueue {
             + " s: nodes are unreachable, or a disk is stalled");
   }
 
-  /** The matching changes, of which the queued ones are dropped. */
+  /** Returns the matching changes, whether in flight or queued, and removes the queued ones. */
   private synchronized List<Change> takeAll(Predicate<Change> test) {
     var taken = new ArrayList<Change>();
     inFlight.values().forEach(sent -> sent.changes().stream().filter(test).forEach(taken::add));

@@ -12,22 +12,26 @@ import java.util.List;
  * Thread-safe.
  *
  * <p>Ratis sizes a log's memory once, when the replica starts, and small segments cost extra
- * fsyncs. The heap budget therefore has a full share for each of the four replicas of a three-node
- * cluster, and a quarter of a share for each further one. A restart divides it evenly.
+ * fsyncs. A node's first four replicas, which are all that a three-node cluster has, therefore get
+ * a full share of the heap each. Every further replica gets a quarter of a share. After a restart,
+ * the total is divided evenly.
  */
 public final class RaftBudget {
   private static final int FULL_SHARES = 4;
   private static final double SMALL_SHARE = 0.25;
 
-  /** A full share is two segments, the open one and the one before it. */
+  /**
+   * A segment is at most the heap divided by this. A full share is the open segment plus the
+   * previous one.
+   */
   private static final int SEGMENTS_PER_HEAP = 64;
 
   private static final long SEGMENT_BYTES_MAX = 32L << 20;
 
-  /** The pages of all catch-ups may have this fraction of the heap. */
+  /** The pages of all catch-ups together may use the heap size divided by this. */
   private static final int HEAP_PER_PAGES = 16;
 
-  /** Far below the largest response on the Raft port. */
+  /** Far below the maximum response size on the Raft port. */
   private static final long PAGE_BYTES_MAX = 16L << 20;
 
   private final ReplicaSettings settings;
@@ -72,7 +76,10 @@ public final class RaftBudget {
     return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
   }
 
-  /** The size of a replica's decompressed entries above which the next one waits for the store. */
+  /**
+   * The limit on a replica's decompressed entries that are not stored yet. Above it, the next entry
+   * waits for the store.
+   */
   static long expandedBytesMax(long heapBytes) {
     return (long) (SMALL_SHARE * queueBytes(1, heapBytes));
   }
@@ -90,7 +97,8 @@ public final class RaftBudget {
   }
 
   /**
-   * The groups that have a Raft log on this node, by UUID. Ratis cannot be asked while it starts.
+   * The groups that have a Raft log on this node, by UUID. Lists the directory, because Ratis
+   * cannot be queried while it is starting.
    */
   List<String> replicas() {
     try {

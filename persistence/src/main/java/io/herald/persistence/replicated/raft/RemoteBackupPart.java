@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Backs up a group that has no replica on this node. A remote member takes one checkpoint for each
  * {@link Backup.Step} and then sends the pages. A request is retried if its response is lost, so
- * requests are numbered, starting at 1. They address the node, so the pages outlast a split or move
- * of its replica.
+ * requests are numbered, starting at 1. Requests go to the node rather than to its replica, so the
+ * pages remain available if that replica splits or moves.
  */
 public final class RemoteBackupPart implements Backup.Part {
   private static final Logger LOG = LoggerFactory.getLogger(RemoteBackupPart.class);
@@ -71,7 +71,7 @@ public final class RemoteBackupPart implements Backup.Part {
     return bytes;
   }
 
-  /** A busy node may take longer than the timeout of a single request. */
+  /** Retries, because a busy node may take longer than the timeout of a single request. */
   @Override
   public ByteBuffer page() throws IOException {
     var request = new Request(backup, ++requests, scope);
@@ -200,7 +200,10 @@ public final class RemoteBackupPart implements Backup.Part {
       endAll(any -> true);
     }
 
-    /** Runs on another thread, because a backup may be taking a checkpoint. */
+    /**
+     * Aborts the selected backups. Closes them asynchronously, because one may be taking a
+     * checkpoint.
+     */
     private void endAll(Predicate<Served> which) {
       List<Served> ended;
       synchronized (this) {

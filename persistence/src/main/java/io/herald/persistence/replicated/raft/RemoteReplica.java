@@ -72,12 +72,17 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
    */
   private record Query(
       Kind kind, String id, List<Long> numbers, List<Position> positions, int groups) {
-    /** The size that a query for a page or file asks for, which is optional. */
+    /**
+     * The response size that a page or file query requests, or the default if it specifies none.
+     */
     long pageBytes() {
       return numbers.size() > 2 ? numbers.get(2) : StoreCopy.PAGE_BYTES;
     }
 
-    /** Any other response would pass off the keys that a split has moved as missing. */
+    /**
+     * Fails if this replica has split since the sender's view of the groups. A response would
+     * otherwise make the keys that have moved look missing.
+     */
     void check(GroupKeys keys) throws IOException {
       if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT) {
         keys.checkHasKeysOf(groups);
@@ -93,7 +98,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
    */
   record Charged(long pauseNanos, long appliedBytes) {}
 
-  /** Serves a query from another node. An empty response means that it should retry later. */
+  /** Serves a query from another node. An empty response tells that node to retry later. */
   static ByteBuffer answer(ByteBuffer query, ReplicaStateMachine machine) throws IOException {
     Query asked = Json.read(query, Query.class);
     String id = asked.id();
@@ -248,7 +253,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   /** Calls {@link ReplicaStateMachine#lengths} remotely. */
   Lengths lengths() throws IOException {
     Lengths theirs = ask(Lengths.class, Kind.LENGTHS, "");
-    theirs.byId().keySet().removeIf(group.keys().negate()); // it may not have split yet
+    theirs.byId().keySet().removeIf(group.keys().negate()); // the peer may not have split yet
     return theirs;
   }
 

@@ -14,11 +14,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The source of a {@link CatchUp} on another node. It fetches one page at a time, whose size is a
- * {@link SendWindow}. Used by one thread at a time.
+ * Reads the data for a {@link CatchUp} from another node. It fetches one page at a time, and a
+ * {@link SendWindow} adapts the page size. Used by one thread at a time.
  */
 final class RemoteSource implements CatchUp.Source {
-  /** Smaller responses are charged together, because that takes a request. */
+  /**
+   * Fetched bytes are charged to the rate limit in batches of this size, because each charge is a
+   * request.
+   */
   private static final long CHARGE_BYTES_MIN = 1 << 20;
 
   private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -41,7 +44,7 @@ final class RemoteSource implements CatchUp.Source {
    * Creates a source.
    *
    * @param index the Raft log index that the other replica must have applied
-   * @param throttle this node's; if it is empty, the other node's does not apply either
+   * @param throttle this node's rate limit; if empty, the other node's limit does not apply either
    */
   RemoteSource(
       RemoteReplica remote,

@@ -112,7 +112,8 @@ public final class ReplicaComparison {
   public synchronized ReplicaReport run(boolean isNew) {
     if (isNew && last.isComplete()) {
       last = new ReplicaReport(false, List.of(), List.of());
-      // Chosen now, because leaders move. No node may lead a group that has just split off.
+      // Choose the groups now, because leaders can move during the comparison. Include
+      // leaderless groups, because a group that has just split off may have no leader yet.
       Queue<LocalReplica> chosen =
           groups.stream()
               .filter(group -> group.leads() || isLeaderless(group))
@@ -219,7 +220,7 @@ public final class ReplicaComparison {
 
     /** Reports a difference, or fails if a split or move explains it. */
     private void confirm(Difference difference) throws IOException {
-      // The other node may have applied such a change first.
+      // Catch up first, because the other node may already have applied a split or move.
       var unused = group.group().catchUp().handle((done, noLeader) -> done).join();
       local.checkHasAll(groupCount);
       if (isRemoved()) {
@@ -231,7 +232,7 @@ public final class ReplicaComparison {
     /** Compares all logs, throttled to a 50% duty cycle. */
     void compare() throws IOException {
       Map<String, Long> missing = missing();
-      if (!missing.isEmpty()) { // unless they were deleted in the meantime
+      if (!missing.isEmpty()) { // check again, because they may just have been deleted
         missing.keySet().retainAll(missing().keySet());
       }
       for (Map.Entry<String, Long> log : missing.entrySet()) {
@@ -346,7 +347,7 @@ public final class ReplicaComparison {
             isComplete,
             Stream.concat(last.unreachable().stream(), silent.stream()).distinct().toList(),
             Stream.concat(last.differences().stream(), difference.stream())
-                .distinct() // this node is compared with each of the others
+                .distinct() // a local difference is found once per peer
                 .limit(DIFFERENCES_MAX)
                 .toList());
   }

@@ -56,7 +56,7 @@ public final class ReplicaGroup {
   private static final int IN_SYNC_CHECKS = 10;
   private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  /** What keeps this node from leading well. A stalled disk counts as failing. */
+  /** The conditions that make this node a poor leader. A stalled disk counts as failing. */
   public record Health(boolean isDiskFailing, boolean isDiskFull, boolean lacksArchive) {
     public boolean hasBadDisk() {
       return isDiskFailing || isDiskFull;
@@ -77,13 +77,13 @@ public final class ReplicaGroup {
 
   private volatile RaftServer server;
   private volatile RaftServer.Division division; // null until Raft has started a replica
-  private volatile TermIndex lastEntry; // null until observe() has seen one
+  private volatile TermIndex lastEntry; // null until observe() has seen a log entry
   private RaftTransport transport;
   private volatile Health health = new Health(false, false, false);
   private volatile boolean isAdmitted;
   private volatile boolean isStopping;
   private volatile Leader leader;
-  private final AtomicLong readyTerm = new AtomicLong(); // the last in which this node could lead
+  private final AtomicLong readyTerm = new AtomicLong(); // the last term passed to onLeaderReady
 
   public ReplicaGroup(
       ClusterMap.Group definition,
@@ -140,7 +140,7 @@ public final class ReplicaGroup {
     division = null;
     readyTerm.set(0);
     queue.close();
-    queue.open(0); // the new group counts its terms from the start
+    queue.open(0); // terms restart in the new group
     definition = recovered;
     onLeaderChanged("");
   }
@@ -188,8 +188,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The epoch for {@code LeaderRules.update}. A sole member does not serve, because nothing may be
-   * acknowledged with one replica. Does not block.
+   * The epoch in which this node leads, or 0; see {@code LeaderRules.update}. Also 0 if it is the
+   * only member, because a write needs two replicas before it is acknowledged. Does not block.
    */
   public long leadingEpoch() {
     long term = leadingTerm();
@@ -216,8 +216,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The term in which this node leads and has applied all earlier ones; otherwise 0. Does not
-   * block.
+   * The current term if this node leads and has applied all entries of earlier terms; otherwise 0.
+   * Does not block.
    */
   public long leadingTerm() {
     long term = readyTerm.get();
@@ -228,7 +228,10 @@ public final class ReplicaGroup {
         .orElse(0L);
   }
 
-  /** The leader that the local replica follows or is; empty if it is no member. Does not block. */
+  /**
+   * The leader according to the local replica, possibly itself; empty unless it is a voter. Does
+   * not block.
+   */
   public Optional<KnownLeader> knownLeader() {
     return asVoter()
         .flatMap(
@@ -254,9 +257,9 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The end of the log at the last {@link #observe}, because asking Ratis blocks while a leader's
-   * appends wait for a stalled disk. Empty if the replica may be joining, which needs the exact
-   * end.
+   * The last log entry as of the latest {@link #observe}. It is cached because querying Ratis
+   * blocks while a leader's appends wait for a stalled disk. Empty if the replica may be joining,
+   * because the caller then needs the exact value.
    */
   Optional<TermIndex> lastEntry() {
     return asVoter()
@@ -315,8 +318,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The first candidate that is responsive, in sync and at least as fit as wanted. Empty unless
-   * this node leads and no change of members is being committed.
+   * The first candidate that is responsive, in sync and at least as fit as {@code wanted}. Empty
+   * unless this node leads and no membership change is being committed.
    */
   public Optional<RaftMember> successor(List<RaftMember> candidates, Fitness wanted) {
     return candidates.stream().filter(other -> maySucceed(other, wanted)).findFirst();
@@ -362,8 +365,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * Whether a follower has all committed entries, or gets them within a moment. A transfer blocks
-   * writes until it does.
+   * Whether a follower has all committed entries, or receives them within a moment. A leadership
+   * transfer would block writes until the follower has caught up.
    */
   private boolean isInSync(RaftMember follower) throws IOException {
     RaftServer.Division own = server.getDivision(id());
@@ -390,7 +393,10 @@ public final class ReplicaGroup {
     return beforeLastEntry(RaftLog::getFlushIndex);
   }
 
-  /** The commit index, if this node leads and an observed entry is waiting. Does not block. */
+  /**
+   * The commit index, if this node leads and an observed entry is still uncommitted. Does not
+   * block.
+   */
   public OptionalLong uncommittedAfter() {
     return running().filter(own -> own.getInfo().isLeader()).isPresent()
         ? beforeLastEntry(RaftLog::getLastCommittedIndex)
@@ -399,7 +405,7 @@ public final class ReplicaGroup {
 
   private OptionalLong beforeLastEntry(ToLongFunction<RaftLog> position) {
     Optional<RaftServer.Division> own = asVoter();
-    TermIndex last = lastEntry; // read second, because it is null until that replica has a log
+    TermIndex last = lastEntry; // read after asVoter(): null until that replica has a log
     if (own.isEmpty() || last == null) {
       return OptionalLong.empty();
     }
@@ -420,7 +426,7 @@ public final class ReplicaGroup {
     return now.isDiskFull() || now.lacksArchive() || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
   }
 
-  /** Why this node should not lead, to complete "because". */
+  /** Why this node should not lead, worded to follow "because" in a log message. */
   public String handicap() {
     if (health.hasBadDisk()) {
       return "of a problem with this node's disk";
@@ -467,7 +473,9 @@ public final class ReplicaGroup {
     }
   }
 
-  /** Ratis appends on the calling thread, so the log has the proposals in this order. */
+  /**
+   * Submits the queued proposals. Ratis appends on the calling thread, which preserves their order.
+   */
   private void propose() {
     for (Proposal next = queue.next(); next != null; next = queue.next()) {
       Proposal proposal = next;
@@ -481,7 +489,7 @@ public final class ReplicaGroup {
 
   private void onReply(Proposal proposal, Throwable failure) {
     if (failure instanceof NotLeaderException) {
-      return; // it may still be committed, and fails when the ownership ends
+      return; // the proposal may still commit; it fails when the ownership ends
     } else if (failure != null) {
       proposal.failed(new IOException("Raft has rejected the write: " + failure, failure));
     }

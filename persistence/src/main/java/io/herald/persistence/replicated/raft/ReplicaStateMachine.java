@@ -74,7 +74,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicaStateMachine extends BaseStateMachine {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaStateMachine.class);
-  private static final int COPIED_MAX = 99; // the size estimate is not exact
+  private static final int COPIED_MAX = 99; // percent; below 100 because the total is an estimate
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /** A catch-up is considered finished when the replica has not requested a page for this long. */
@@ -92,10 +92,15 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   /** The minimum amount of the Raft log to retain, unless a lower limit is configured. */
   private static final long LOG_BYTES_MIN = 4 << 20;
 
-  /** The number of {@link #purgeLog} calls after which the log adapts to the store's size. */
+  /**
+   * The Raft log's size limit is adapted to the store's size once per this many {@link #purgeLog}
+   * calls.
+   */
   private static final int TRIMS_PER_RESIZE = 60;
 
-  /** A measurement of the store's size is valid for this many times as long as it took. */
+  /**
+   * The store's size is measured again after this many times the duration of the last measurement.
+   */
   private static final int MEASUREMENT_REST_FACTOR = 500;
 
   private final EmbeddedStore store;
@@ -107,7 +112,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private final List<RaftMember> founders;
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
-  private volatile RaftServer.Division started; // null until Raft has started it
+  private volatile RaftServer.Division started; // null until Raft calls initialize()
   private RaftFiles files;
   private Path directory;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
@@ -124,7 +129,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private volatile IntSupplier copiedPercent = () -> 0;
   private volatile LongSupplier fetchedBytes = () -> 0;
   private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
-  private volatile long catchUpIndex; // see AppliedState; changed only under marking
+  private volatile long catchUpIndex; // see AppliedState; written under the marking lock
   private volatile CompletableFuture<TermIndex> catchingUp =
       CompletableFuture.completedFuture(null);
   private final AtomicInteger failedCatchUps =
@@ -197,7 +202,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     synchronized (order) {
       if (expandedBytes.get() > RaftBudget.expandedBytesMax(Runtime.getRuntime().maxMemory())) {
-        applied().join(); // a few megabytes of the log can expand to more than the heap
+        applied().join(); // backpressure: a few compressed megabytes can exceed the heap
       }
       return apply(transaction.getLogEntry());
     }
@@ -265,8 +270,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Applies a new map. In a split, the child's data must be durable first, because this group never
-   * replays it again.
+   * Applies a new cluster map. If it splits this group, the new group's data is fsynced first,
+   * because this group will never replay that data again.
    */
   private void onMap(ClusterMap map) {
     if (!identity.current().splits(group.number(), map)) {
@@ -276,7 +281,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     int child = map.groups().size() - 1;
     applying.join();
     store.syncAll();
-    // A failed write or fsync damages its log. The store's health also reflects a slow fsync.
+    // Check for damaged logs, which any failed write or fsync causes. The store's health is
+    // not used here, because it also reflects a slow fsync.
     boolean hasData = damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
     try {
       identity.update(own -> own.splitting(group.number(), map, hasData));
@@ -362,7 +368,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return new Lengths(index, byId);
   }
 
-  /** Does nothing if a catch-up has advanced further in the meantime. */
+  /** Persists the last durable entry, unless a catch-up has advanced further in the meantime. */
   private void writeMark(TermIndex applied, Map<String, Long> lengths) throws IOException {
     synchronized (marking) {
       if (durable == null || applied.compareTo(durable) >= 0) {
@@ -374,8 +380,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Purges Raft log entries that recovery no longer needs, if the log has grown large. Ratis purges
-   * on a snapshot, but only if something was stored since the previous one.
+   * Purges Raft log entries that recovery no longer needs, if the log has grown large. Ratis itself
+   * purges only on a snapshot, and only if something was stored since the previous snapshot.
    */
   public void purgeLog() throws IOException {
     long end;
@@ -386,7 +392,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
               || (isResizing && bytes.get() - bytesTrimmed >= 2 * kept);
-      // Ratis would treat the copied state as committed and search for its entries forever.
+      // Do not purge until a catch-up has resumed: Ratis would treat the copied state as
+      // committed and search for its entries forever.
       if (durable == null || !isLong || isClosed || isCopying || awaitsResume()) {
         return;
       }
@@ -411,7 +418,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     if (!isServingCatchUp()) {
       return enough;
     }
-    // Without the log from the point where it started, a replica needs another, shorter catch-up.
+    // Retain more of the log during a catch-up. If the entries since its start were purged,
+    // the other replica would need a second, shorter catch-up.
     return Math.max(enough, Math.min(storeBytes, DiskSpace.of(store).freeBytes() / 4));
   }
 
@@ -485,8 +493,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   /**
    * Whether a log is intact and reaches {@code highest}, once {@code index} is applied.
    *
-   * @throws IOException if it is longer but counts as damaged, which a single read error can cause.
-   *     The longest replica must be the first to fall back on what it has
+   * @throws IOException if the local log is longer than {@code highest} but is marked as damaged,
+   *     which a single read error can cause. The caller must then wait, because the replica with
+   *     the longest log must be the first to fall back on its own data
    */
   boolean hasLog(String id, long highest, long index) throws IOException {
     var unused = appliedTo(index);
@@ -673,7 +682,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return reached;
   }
 
-  /** Fetches a snapshot's description, and gives up the keys of any splits that it skips. */
+  /**
+   * Fetches a snapshot's description, and releases the keys of any splits that the catch-up skips.
+   */
   private Snapshot snapshotOf(RemoteReplica leader) throws IOException {
     Snapshot snapshot = leader.snapshot();
     if (snapshot.index() < getLastAppliedTermIndex().getIndex()) {
@@ -733,7 +744,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
 
   /** Fails after this node has left the group. */
   public RaftServer.Division division() throws IOException {
-    if (started == null) { // permanently, if its files could not be opened
+    if (started == null) { // stays null if Raft could not open the group's files
       throw new IllegalStateException("Raft has not started " + getGroupId());
     }
     return started.getRaftServer().getDivision(getGroupId());
@@ -811,7 +822,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     applied().join(); // a deletion may still be in progress
     reportDamage();
-    // All replicas use the same order, so that no two wait for each other; see hasLog.
+    // All replicas repair logs in the same order, to avoid a deadlock; see hasLog.
     for (Map.Entry<String, Long> log : new TreeMap<>(damaged()).entrySet()) {
       synchronized (order) { // keeps the copy consistent; later changes are applied on top
         applying.join();
@@ -902,7 +913,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     group.onLeaderChanged(leader == null ? "" : leader.toString());
   }
 
-  /** Ratis has passed on all entries of earlier terms, but the store may still be writing them. */
+  /** Ratis has delivered all entries of earlier terms, but the store may still be writing them. */
   @Override
   public void notifyLeaderReady() {
     long term = started.getInfo().getCurrentTerm();

@@ -20,7 +20,7 @@ public final class StoredIdentity {
   private record Digest(Optional<ClusterMap> map, String text) {}
 
   /**
-   * Starts from an identity that is in the file already.
+   * Creates an instance for an identity that has already been written to the file.
    *
    * @param onChange runs on the caller's thread before a change returns; must not block
    */
@@ -31,12 +31,12 @@ public final class StoredIdentity {
     this.onChange = onChange;
   }
 
-  /** Does not block. */
+  /** The current identity. Does not block. */
   public DiskIdentity current() {
     return current.get();
   }
 
-  /** This node must know its cluster. */
+  /** The current cluster map. Requires that this node knows its cluster. */
   public ClusterMap map() {
     return current().map().orElseThrow();
   }
@@ -52,13 +52,19 @@ public final class StoredIdentity {
     return last.text();
   }
 
-  /** Merges a map in memory until the next {@link #flush}, so that routing survives a bad disk. */
+  /**
+   * Merges a cluster map in memory only, so that routing keeps working on a bad disk. The next
+   * {@link #flush} persists it.
+   */
   public void learn(ClusterMap other) {
     current.updateAndGet(own -> own.learning(other));
     onChange.run();
   }
 
-  /** Like {@link #learn(ClusterMap)}, for all that a node of this cluster reports. */
+  /**
+   * Like {@link #learn(ClusterMap)}, but also merges {@code copiedMillis} from a cluster node's
+   * status.
+   */
   public void learn(NodeStatus other) {
     current.updateAndGet(own -> own.copiedAt(other.copiedMillis()));
     other.map().ifPresent(this::learn);
@@ -83,7 +89,7 @@ public final class StoredIdentity {
 
   private void write(DiskIdentity next) throws IOException {
     if (!next.equals(written)) {
-      written = null; // unknown after a failure
+      written = null; // the file's content is unknown if the write fails
       next.write(directory);
     }
     written = next;

@@ -23,7 +23,7 @@ public record RaftTls(
     KeyManager keyManager, TrustManager trustManager, Consumer<Throwable> refused) {
   private static final String[] PROTOCOLS = {"TLSv1.3"};
 
-  /** Only the C2 compiler uses the CPU's AES-GCM instructions. */
+  /** ChaCha20 if the JVM runs without C2, because only C2 uses the CPU's AES-GCM instructions. */
   private static final String CIPHER =
       System.getProperty("java.vm.info", "").contains("emulated-client")
           ? "TLS_CHACHA20_POLY1305_SHA256"

@@ -17,12 +17,12 @@ import java.util.Optional;
  *     likewise for {@code listen}
  * @param directory for the Raft logs
  * @param failureAfter the time within which a silent leader is usually replaced
- * @param replaceAfter the silence after which a node's replicas are rebuilt elsewhere; 0 = never
- * @param rejoins whether a removed node starts as a new one
+ * @param replaceAfter the downtime after which a node's replicas are rebuilt elsewhere; 0 = never
+ * @param rejoins whether a removed node rejoins as a new node when it restarts
  * @param changeBytesMax the largest store change
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
- *     group's log is one to two times this size, or as large as a store that is being copied. More
- *     than four replicas share what four would get
+ *     group's log is one to two times this size, or as large as a store that is being copied. If a
+ *     node has more than four replicas, they share four times this size
  * @param catchUpRate the bytes per second for catch-ups in each direction; positive
  * @param tls empty for plaintext connections
  */

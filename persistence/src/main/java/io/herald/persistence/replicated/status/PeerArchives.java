@@ -16,13 +16,13 @@ public interface PeerArchives {
   /**
    * Publishes this node's proof that it can read its archive; an empty string means that it cannot.
    *
-   * @param archiveId that of the archive that this node has last read; 0 if it has read none
-   * @return the latest proofs of the other nodes that hold replicas. A node that has been down for
+   * @param archiveId the ID of the archive that this node last read; 0 if it has read none
+   * @return the latest proofs of the other nodes that store replicas. A node that has been down for
    *     a while is left out, so that it does not block the others
    */
   Map<Endpoint, String> exchange(String ownProof, int archiveId);
 
-  /** The nodes that hold a replica of a log, which may include this one. */
+  /** The nodes that store a replica of a log, which may include this one. */
   default Collection<Endpoint> replicasOf(String persistenceId) {
     return List.of();
   }

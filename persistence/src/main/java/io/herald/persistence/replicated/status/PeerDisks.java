@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The disks of the other nodes that hold replicas of this node's topics. Only a topic's owner can
+ * The disks of the other nodes that store replicas of this node's topics. Only a topic's leader can
  * delete or reject its messages, so it must monitor these disks as well as its own. Free space is
  * estimated from the last report, a few seconds old, minus the bytes stored since. Thread-safe and
  * non-blocking.
@@ -29,7 +29,9 @@ public interface PeerDisks {
     return List.of();
   }
 
-  /** The disks that any Raft group requires. It rejects publishes when one of them is full. */
+  /**
+   * The disks that some Raft group cannot do without. If one is full, that group rejects publishes.
+   */
   default List<Level> needed() {
     return List.of();
   }

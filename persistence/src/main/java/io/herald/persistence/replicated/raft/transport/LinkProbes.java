@@ -30,48 +30,56 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends a full-size packet to each other member and back. That measures the round trip, and the
- * response carries the member's own {@link Latencies}.
+ * Probes each other member with a full-size packet, which the member echoes. That measures the
+ * round trip, and the response carries the member's own {@link Latencies}.
  *
  * <p>A link that loses only large packets, as with a wrong MTU, passes heartbeats and votes but no
  * entries. <b>Such a link is treated as cut,</b> so that Raft and the {@code LeaderRanking} handle
- * it like any other partition. The evidence is that small probes keep overtaking a full-size one,
- * which neither a slow link nor a paused node causes. Thread-safe.
+ * it like any other network partition. It is detected when small probes keep overtaking a full-size
+ * probe, which neither a slow link nor a paused node would cause. Thread-safe.
  */
 public final class LinkProbes {
   private static final Logger LOG = LoggerFactory.getLogger(LinkProbes.class);
 
-  /** The rounds between two probes while nothing is urgent. */
+  /** The number of rounds between probes, unless a node requests a measurement. */
   static final int ROUTINE_ROUNDS = 10;
 
-  /** A probe is lost once this many small ones have overtaken it, but not before the time below. */
+  /**
+   * A full-size probe counts as lost once this many small probes have overtaken it and {@code
+   * LOST_AFTER_MILLIS} have passed.
+   */
   static final int OVERTAKEN_MAX = 12;
 
-  /** TCP has retransmitted the probe several times by then. */
+  /** Long enough for TCP to have retransmitted the probe several times. */
   private static final long LOST_AFTER_MILLIS = 3000;
 
   private static final int ETHERNET_MTU = 1500;
   private static final int JUMBO_MTU = 9216;
 
-  /** Takes 0.4 s there and back at 10 Mbit/s, and a few milliseconds in a data center. */
+  /**
+   * The size of a load probe. Its round trip takes 0.4 s at 10 Mbit/s, and a few milliseconds in a
+   * data center.
+   */
   private static final int LOAD_BYTES = 256 << 10;
 
-  /** A link's round trip is the longest of this many, because queues fill and drain. */
+  /**
+   * A link's round-trip time is the maximum of this many samples, because queues fill and drain.
+   */
   private static final int SAMPLES = 3;
 
-  /** What a node needs to know from the others, in ascending order of cost. */
+  /** What a node asks the other nodes to measure, in ascending order of cost. */
   public enum Request {
     NOTHING,
-    /** The round trips as they are now. */
+    /** Their current round-trip times. */
     ROUND_TRIPS,
     /**
-     * The round trips of their links under load. The sender's links may look slow only because it
-     * fills them, as any other leader would.
+     * Their round-trip times under load. The requesting node's links may look slow only because it
+     * saturates them, as any other leader would.
      */
     LOADED_ROUND_TRIPS
   }
 
-  /** The response repeats the padding. */
+  /** A probe request. The response echoes its padding. */
   private record Probe(Endpoint from, Request request, String padding) {}
 
   private record Echo(Latencies latencies, String padding) {}
@@ -108,7 +116,7 @@ public final class LinkProbes {
     return Math.min(mtu, JUMBO_MTU);
   }
 
-  /** Random, so that nothing on the way can compress it much. */
+  /** Random padding, which cannot be compressed much in transit. */
   private static String padding(int bytes) {
     var letters = new StringBuilder(bytes);
     ThreadLocalRandom.current().ints(bytes, 'a', 'z').forEach(letters::appendCodePoint);
@@ -128,7 +136,7 @@ public final class LinkProbes {
     return all;
   }
 
-  /** A probe that is still on its way shows that the round trip is at least that long. */
+  /** This node's latencies. A pending probe counts as a round trip of at least its current age. */
   private Latencies latencies() {
     long now = System.nanoTime();
     List<RoundTrip> roundTrips = new ArrayList<>();
@@ -146,7 +154,7 @@ public final class LinkProbes {
    * Sends the probes that are due. Call it once a second. Does not block.
    *
    * @param peers the nodes that share a group with this one
-   * @param own what they are asked to measure
+   * @param own what this node asks the peers to measure
    */
   public void round(Endpoint self, Set<Endpoint> peers, Request own) {
     measurements.keySet().retainAll(peers);
@@ -167,7 +175,10 @@ public final class LinkProbes {
     }
   }
 
-  /** A node that suspects its own links sends less, because its probes compete with its entries. */
+  /**
+   * The size of the next probe. A node that suspects its own links sends smaller load probes,
+   * because they compete with its Raft entries.
+   */
   private int probeBytes(Endpoint node, Request own, Map<Endpoint, Request> received) {
     if (received.containsValue(Request.LOADED_ROUND_TRIPS) && !received.containsKey(node)) {
       return LOAD_BYTES;
@@ -211,7 +222,7 @@ public final class LinkProbes {
       Measurement former = measurements.get(node);
       if (isLost.get() && probe.padding().length() == packetBytes) {
         cut(node);
-      } else if (isLost.get() && former != null) { // many packets may just be slow
+      } else if (isLost.get() && former != null) { // a load probe may just be slow
         return new Measurement(List.of(millisSince(begun)), former.latencies());
       }
       throw failure;

@@ -86,7 +86,10 @@ public final class RaftConnections implements AutoCloseable {
 
   private static final int KEEPALIVE_SECONDS = 1;
 
-  /** The port of a dying process may close a moment after its connections. */
+  /**
+   * How often to check for a closed port, because a dying process may close it after its
+   * connections.
+   */
   private static final int PORT_CHECKS = 4;
 
   private static final int CONNECTIONS_MAX = 2000;
@@ -116,7 +119,7 @@ public final class RaftConnections implements AutoCloseable {
     PROBE,
     NOMINATION;
 
-    @SuppressWarnings("EnumOrdinal") // see above
+    @SuppressWarnings("EnumOrdinal") // the ordinal is the wire format
     int code() {
       return ordinal();
     }
@@ -261,7 +264,7 @@ public final class RaftConnections implements AutoCloseable {
     return misdirected.values().stream().sorted().reduce((one, next) -> one + "; " + next);
   }
 
-  /** Threads that may block. They reject tasks once the connections are closed. */
+  /** An executor for blocking tasks. It rejects tasks once the connections are closed. */
   public Executor threads() {
     return threads;
   }
@@ -398,7 +401,7 @@ public final class RaftConnections implements AutoCloseable {
       String[] hello =
           StringValue.parseFrom(connection.read(RECORD_BYTES).message()).getValue().split(" ", 2);
       if (!hello[1].equals(self.toString())) {
-        var unused = connection.read(messageBytesMax); // unread data would reset the connection
+        var unused = connection.read(messageBytesMax); // closing with unread data sends a TCP reset
         connection.write(WRONG_NODE, StringValue.of(self.toString()));
         return;
       }
@@ -491,7 +494,7 @@ public final class RaftConnections implements AutoCloseable {
     volatile long deadline;
     volatile Call call; // null unless this node is waiting for a response
     volatile boolean isAborted;
-    private boolean isKeptAlive; // confined to the watchdog
+    private boolean isKeptAlive; // accessed only by the watchdog thread
     private final ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
     private DataInputStream in;
     private OutputStream out;
@@ -508,8 +511,9 @@ public final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Turns TCP keepalives on or off. If a firewall resets only the peer's end, a call would wait
-     * for its timeout without them. An idle connection needs none, because its next call fails.
+     * Turns TCP keepalives on or off. Without them, a call would wait for its full timeout if a
+     * firewall reset only the peer's end. An idle connection does not need them, because its next
+     * call fails.
      */
     void keepAlive(boolean isOn) {
       try {
@@ -537,7 +541,10 @@ public final class RaftConnections implements AutoCloseable {
       out.flush();
     }
 
-    /** Only responses are compressed here. The large requests carry compressed entries. */
+    /**
+     * Writes a response, compressed if it is large. Large requests contain compressed entries
+     * already.
+     */
     void respond(int outcome, MessageLite message) throws IOException {
       if (outcome != ANSWERED || !Lz4.isCandidate(message.getSerializedSize())) {
         write(outcome, message);

@@ -159,7 +159,9 @@ public final class RaftTransport
         });
   }
 
-  /** Sends a {@link Nomination} for each group that a node has led, if its process has ended. */
+  /**
+   * If a node's process has died, sends a {@link Nomination} for each group that it was leading.
+   */
   private void checkForCrash(Endpoint node) {
     if (!suspects.add(node)) { // a crash closes many connections at once
       return;

@@ -42,25 +42,26 @@ public final class StatusExchange {
   /** The last report with a status from each node that responds. */
   private final Map<Endpoint, Report> received = new ConcurrentHashMap<>();
 
-  // Guarded by this. The version starts at random, so that it differs after a restart.
+  // The next two fields are guarded by this object's lock. The version starts at a random
+  // value, so that it differs after a restart.
   private NodeStatus reported;
   private long version = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
   /**
    * A request for a node's status.
    *
-   * @param digest that of the sender's {@link ClusterMap}; empty if it has none
+   * @param digest the digest of the sender's {@link ClusterMap}; empty if it has none
    * @param announces whether the receiver should ask for the sender's status now
-   * @param version that of the last {@link Report} from the receiver; 0 if there is none
+   * @param version the version of the last {@link Report} from the receiver; 0 if there is none
    */
   public record Poll(Endpoint from, String digest, boolean announces, long version) {}
 
   /**
    * The response to a {@link Poll}.
    *
-   * @param version changes with the status, apart from its map and its disk
+   * @param version changes whenever the status does, ignoring the status's map and disk
    * @param disk sent every time, because other programs change the free space
-   * @param status empty if the sender of the poll has this version, and the same map
+   * @param status empty if the polling node already has this version and the same map
    */
   public record Report(long version, Optional<DiskStatus> disk, Optional<NodeStatus> status) {}
 

@@ -25,7 +25,9 @@ import org.apache.ratis.util.function.CheckedFunction;
  * The appender alone decides which entries are sent, and Ratis decides what is committed.
  */
 public final class AppenderCalls {
-  /** The appender repeats a snapshot request immediately, until the follower has the snapshot. */
+  /**
+   * The pause between snapshot requests. Without it, the appender would repeat them in a busy loop.
+   */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(50).toNanos();
 
   private static final Executor SOON = CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS);
@@ -33,8 +35,9 @@ public final class AppenderCalls {
   private AppenderCalls() {}
 
   /**
-   * Triggers heartbeats until a read has been confirmed. Ratis triggers only one, and ignores its
-   * reply if the appender sent it too quickly. The read would then wait for the next regular one.
+   * Triggers heartbeats until a linearizable read has been confirmed. Ratis triggers only one, and
+   * ignores the reply if the appender sent that heartbeat too soon. The read would then wait for
+   * the next regular heartbeat.
    */
   public static void heartbeatUntil(CompletableFuture<?> read, List<LogAppender> appenders) {
     SOON.execute(
@@ -47,8 +50,9 @@ public final class AppenderCalls {
   }
 
   /**
-   * Limits the commit index of a request without a previous entry to the entries that it carries
-   * (Raft paper, section 5.3). Ratis would commit one more, which may be a deposed leader's.
+   * If a request has no previous entry, caps its commit index at the last entry that it carries
+   * (Raft paper, section 5.3). Otherwise Ratis would commit one more entry, which may come from a
+   * deposed leader.
    */
   static AppendEntriesRequestProto withVerifiedCommit(AppendEntriesRequestProto request) {
     if (request.hasPreviousLog()) {
@@ -61,7 +65,7 @@ public final class AppenderCalls {
 
   /**
    * Sends a heartbeat while the appender waits for a slow disk or link, as the gRPC appender does.
-   * It may overtake entries, so it says nothing about the log.
+   * The heartbeat may overtake entries, so it carries no log position.
    *
    * @return whether the follower is still worth waiting for
    */
@@ -100,7 +104,7 @@ public final class AppenderCalls {
     }
 
     var request = first == null ? null : appender.newInstallSnapshotNotificationRequest(first);
-    if (request == null || !appender.isRunning()) { // a deposed leader's request has the new term
+    if (request == null || !appender.isRunning()) { // if deposed, it would carry the new term
       throw new IOException("the follower no longer needs a snapshot from this node");
     }
     boolean isInstalled = false;
@@ -123,7 +127,7 @@ public final class AppenderCalls {
 
   /**
    * Makes Ratis check whether a joining follower has timed out, after a call to it has failed. A
-   * busy leader never checks, and would refuse all further membership changes.
+   * busy leader never checks, and would reject all further membership changes.
    */
   public static void checkJoining(LogAppender appender) {
     if (appender.getLeaderState().isFollowerBootstrapping(appender.getFollower())) {

@@ -11,19 +11,19 @@ import org.apache.ratis.server.protocol.TermIndex;
 
 /**
  * Starts an election as soon as a leader has crashed, instead of after one to two election
- * timeouts. Ratis can be asked only for an election without a pre-vote, so a nomination does the
- * work of one:
+ * timeouts. An election that is requested from Ratis skips the pre-vote, so a nomination takes the
+ * pre-vote's place:
  *
  * <ol>
  *   <li>A follower finds that the leader's port refuses connections, and sends its last log entry
  *       to the other follower.
  *   <li>The other follower checks the port too. The two are then a majority of their group.
  *   <li>Ratis starts an election on the other follower, unless that follower's log is behind or the
- *       leader's term has ended. It also decides every vote.
+ *       leader's term has ended. Ratis still decides every vote.
  * </ol>
  */
 public final class Nomination {
-  /** In a larger group, two followers are not a majority. */
+  /** Nominations require this group size. In a larger group, two followers are not a majority. */
   private static final int MEMBERS = 3;
 
   private Nomination() {}

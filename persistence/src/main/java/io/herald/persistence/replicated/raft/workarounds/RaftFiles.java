@@ -189,8 +189,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Omits leftover segments. Ratis deletes old segments newest first, and cannot read the remaining
-   * ones if a crash interrupts the deletion.
+   * Deletes and omits the segments left over from an interrupted purge. Ratis deletes old segments
+   * newest first, and cannot read the remaining ones if a crash interrupts the deletion.
    */
   private static List<Segment> withoutLeftovers(List<Segment> all, long durable)
       throws IOException {
@@ -207,7 +207,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Reads the log of a group that is not running, and repeats truncations that were undone.
+   * Reads the log of a group that is not running, and redoes truncations that a power failure has
+   * undone.
    *
    * @param durable the index of the last entry known to have been fsynced
    * @param isFromCatchUp whether a catch-up reached that index, so that the log may end before it
@@ -254,8 +255,9 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Fails if an intact entry follows what {@link #read} takes for a torn tail. A power failure can
-   * cause that too, so only the last copy of a log should be checked.
+   * Fails if an intact entry follows what {@link #read} treats as a torn tail, which suggests
+   * corruption. A power failure can leave the same pattern, so check only the last remaining copy
+   * of a log.
    */
   public static void checkTail(Path group) throws IOException {
     for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
@@ -338,7 +340,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Called by Ratis before it fsyncs entries. A new segment starts when the previous one is closed.
+   * Called by Ratis before it fsyncs entries. If the previous segment has been closed, this fsyncs
+   * the directory so that the new segment's name is durable.
    */
   @Override
   public CompletableFuture<Void> flush(long index) {

@@ -23,12 +23,14 @@ public final class RatisInternals {
 
   private RatisInternals() {}
 
-  /** Runs client requests on the calling thread. The server would hand each one to a pool. */
+  /**
+   * Runs client requests on the calling thread, whereas the Ratis server would use a thread pool.
+   */
   public static RaftClientAsynchronousProtocol forClients(Division own) {
     return (RaftClientAsynchronousProtocol) own;
   }
 
-  /** The same for the requests of other members. */
+  /** Runs the requests of other members on the calling thread. */
   public static RaftServerAsynchronousProtocol forMembers(Division own) {
     return (RaftServerAsynchronousProtocol) own;
   }
@@ -53,7 +55,7 @@ public final class RatisInternals {
    * itself. Does nothing while there is no leader.
    */
   public static void resumeAfter(Division own, TermIndex snapshot) throws IOException {
-    long term = own.getInfo().getCurrentTerm(); // first, so that it is never newer than the leader
+    long term = own.getInfo().getCurrentTerm(); // read first: must not be newer than the leader
     RaftPeerId leader = own.getInfo().getLeaderId();
     if (leader == null) {
       return;
@@ -70,9 +72,9 @@ public final class RatisInternals {
   }
 
   /**
-   * Transfers leadership while a new member catches up, which Ratis refuses for as long as that
-   * takes. This sends the request that its own transfer would send (Ongaro's dissertation, section
-   * 3.10), and the target accepts it once it has all entries. The caller must have stopped writing.
+   * Transfers leadership while a new member is catching up, during which Ratis rejects transfers.
+   * This sends the same request as a Ratis transfer (Ongaro's dissertation, section 3.10), and the
+   * target accepts it once it has all entries. The caller must have stopped writing.
    *
    * @return whether the target has become the leader in time
    */

@@ -53,15 +53,17 @@ final class VoteHandler {
     if (isListed(own.getRaftConf().getAllPeers(), candidate)) {
       return ratis.requestVote(request);
     }
-    // Stored as a vote for this replica itself, which rules out any other vote in the term.
+    // Ratis rejects an unlisted candidate, so record the vote as one for this replica.
+    // That still rules out any other vote in this term.
     var forItself =
         request.getServerRequest().toBuilder().setRequestorId(own.getId().toByteString());
     return ratis.requestVote(request.toBuilder().setServerRequest(forItself).build());
   }
 
   /**
-   * Null if this replica has no data. It may have been a member before, and must catch up before
-   * its vote counts again. The Raft log is empty immediately after a catch-up.
+   * The last entry in the Raft log, or else in the snapshot, because the log is empty immediately
+   * after a catch-up. Null if this replica has no data: it may have been a member before, and must
+   * catch up before its vote counts again.
    */
   private static TermIndex lastEntry(Division own) {
     TermIndex last = own.getRaftLog().getLastEntryTermIndex();
