@@ -62,7 +62,7 @@ final class Backlog {
       whenFinished.run();
     } else if (isAwaited.compareAndSet(false, true)) {
       broker.rejectPublishes("this node is draining and accepts no more messages");
-      // Topics are fully counted only after recovery.
+      // Poll only after recovery, because until then the stats can miss unfinished messages.
       CompletionStage<Void> unused = broker.recovered().thenRun(this::poll);
     }
   }

@@ -112,8 +112,8 @@ final class CassandraNodeStore implements NodeStore {
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    // The plugins prepare their statements at startup and do not retry, so start them now, while
-    // Cassandra is known to be up.
+    // Start the Akka Persistence plugins now, while Cassandra is known to be up. They prepare
+    // their CQL statements when they start, and do not retry if that fails.
     Persistence unused = Persistence.get(system);
     return new BrokerStore(
         CassandraConfig.PLUGINS.limitedTo(writeBytesMax),

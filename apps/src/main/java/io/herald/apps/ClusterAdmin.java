@@ -50,7 +50,7 @@ final class ClusterAdmin {
   private final Supplier<List<String>> settingWarnings;
   private final IntFunction<List<String>> topicsInShard;
 
-  /** The topics of each unavailable group. Collecting them for each request would be too slow. */
+  /** Caches the topic names of each unavailable Raft group, because listing them is slow. */
   private final Map<Integer, List<String>> unavailableTopics = new ConcurrentHashMap<>();
 
   private final Set<Integer> loggedGroups = ConcurrentHashMap.newKeySet();

@@ -87,9 +87,9 @@ final class ClusterKeys {
         throw new IllegalStateException("--cluster-tls-path: " + unusable.getMessage(), unusable);
       }
     }
-    String word = settings.clusterSecret().strip(); // a file often ends with a line feed
+    String word = settings.clusterSecret().strip(); // secret files often end in \n
     String kind = word.isEmpty() ? OPEN : SECRET;
-    CompletableFuture<Keys> made = // in parallel with startup
+    CompletableFuture<Keys> made = // derive the key while the node starts
         CompletableFuture.supplyAsync(
             () ->
                 new Keys(
@@ -189,8 +189,8 @@ final class ClusterKeys {
   }
 
   /**
-   * Explains why the peer does not belong to this cluster. The name in its certificate is
-   * untrusted.
+   * Explains, for the log, why the peer's certificate was rejected. The subject name, which the
+   * peer could forge, only selects which settings mismatch is reported.
    */
   private String difference(X509Certificate theirs) {
     String name = theirs.getSubjectX500Principal().getName().replaceFirst("^CN=", "");

@@ -89,12 +89,15 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-  /** A connection is aborted once this many consecutive checks find its node unreachable. */
+  /**
+   * An established connection is aborted if the peer is unreachable for this many checks in a row.
+   */
   private static final int FAILED_CHECKS_MAX = 4;
 
   /**
-   * The most checks that an outgoing handshake may take. Its timeout grows with every attempt, even
-   * a refused TCP connection, so this cap bounds the time to reconnect after an outage.
+   * The maximum timeout of an outgoing handshake, in multiples of {@code CHECK_INTERVAL}. The
+   * timeout grows with every failed connection attempt, so without a cap, reconnecting after a long
+   * outage could be slow.
    */
   private static final int HANDSHAKE_CHECKS_MAX = 10;
 
@@ -117,7 +120,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   // The next three fields are guarded by this object's lock.
   private final Map<ActorRef, Outgoing> outgoing = new WeakHashMap<>();
-  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // reset by a handshake
+  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // since last handshake
   private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
   private volatile akka.actor.ActorSystem gossip; // the latest gossip system, or null
@@ -194,8 +197,8 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     private final Endpoint node;
 
     /**
-     * The handshake timeout, as a number of checks. It grows with each attempt, because a handshake
-     * may be slow without being stuck.
+     * The handshake timeout, in multiples of {@code CHECK_INTERVAL}. It grows with each connection
+     * attempt, so that a slow handshake can eventually complete.
      */
     private final long handshakeChecks;
 
@@ -328,9 +331,10 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   }
 
   /**
-   * Aborts this connection when Artery shuts down. Artery aborts its streams one by one, and an
-   * outgoing stream may already have completed normally because the incoming one did. Its
-   * connection would then stay open, and the ActorSystem would never terminate.
+   * Arranges for an outgoing connection to be aborted when Artery (Akka's remoting) shuts down.
+   * Artery aborts its streams one by one, and misses a connection whose outgoing stream has already
+   * completed because the incoming stream ended. That connection would stay open, and the
+   * ActorSystem would never terminate.
    */
   private synchronized void endWithTransport(ActorContext connection, Outgoing state) {
     outgoing.put(connection.self(), state);
@@ -359,8 +363,9 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   }
 
   /**
-   * The actor of the connection whose engine is being created. Akka creates the engine in the
-   * actor's constructor, where the context stack has null on top of the actor's context.
+   * Returns the context of the Akka TLS actor that is currently creating an SSLEngine. That happens
+   * in the actor's constructor, where Akka's thread-local context stack has null at index 0 and the
+   * actor's context at index 1.
    */
   private static ActorContext connection() {
     return ActorCell.contextStack().get().apply(1);
@@ -408,8 +413,9 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   }
 
   /**
-   * The engine of an incoming connection. It relays the data of a gossip connection, which then
-   * appears idle to Artery. There is no data until the peer has authenticated.
+   * The SSLEngine of an incoming connection. If the connection carries gossip, the engine diverts
+   * the decrypted data to the gossip actor system, so Artery sees an idle connection. No data is
+   * decrypted until the peer has authenticated.
    */
   private final class RelayingSslEngine extends ReportingSslEngine {
     private final ActorRef connection = connection().self();

@@ -83,8 +83,8 @@ final class CompletionCommand implements Runnable {
   }
 
   /**
-   * Adds the settings, which picocli otherwise passes through, as options of every command that
-   * accepts them.
+   * Declares Herald's settings as picocli options on every command that accepts settings, so that
+   * the completion script includes them. Normally, picocli does not know these flags.
    */
   private static void addSettings(CommandLine command) {
     if (command.isUnmatchedOptionsArePositionalParams() && !command.isStopAtPositional()) {

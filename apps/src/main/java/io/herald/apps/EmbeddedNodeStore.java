@@ -62,7 +62,7 @@ final class EmbeddedNodeStore implements NodeStore {
     store = EmbeddedStore.of(system);
     uniqueName = DirectoryName.of(directory.path());
     SealedSegments.compress(store);
-    // This node owns everything in its data directory, which is locked.
+    // The data directory lock makes this node the only writer, so no election is needed.
     return forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());
   }
 
@@ -75,8 +75,8 @@ final class EmbeddedNodeStore implements NodeStore {
       Optional<Replicas> replicas) {
     Path directory = store.dataDirectory().path();
     long restoredMillis = RestoreMark.millis(directory);
-    // A replicated cluster has an ID even without an archive, so a copied data
-    // directory must be detected even before an archive is configured.
+    // With replication, check whether this data directory is a copy even if no archive is
+    // configured yet: a copy has the original cluster's ID, which identifies the archive's owner.
     Optional<SegmentArchive> archive =
         replicas.isPresent()
             ? ObjectArchive.open(

@@ -176,7 +176,7 @@ final class HeraldCommand implements Runnable {
     return run(commands(starter, out, err, words).addTo(herald, words), out, err, arguments);
   }
 
-  /** The command line with all commands, for inspection only. */
+  /** Builds the command line with all subcommands loaded, to be inspected rather than executed. */
   static CommandLine complete(PrintStream out) {
     CommandLine herald = helpful(new HeraldCommand(out));
     return configured(commands(Main.NODE, out, out, List.of()).addAllTo(herald));

@@ -187,7 +187,8 @@ final class HttpEndpoints {
   }
 
   /**
-   * Loads the TLS configuration for outgoing requests. The same file was already read at startup.
+   * Loads the TLS configuration for outgoing requests. Its file was already read at startup, so
+   * this fails only if the file has changed since.
    */
   private ClientTls clientTls() {
     try {

@@ -182,7 +182,7 @@ final class LocalCluster {
     }
     String now =
         leaderByGroup.entrySet().stream()
-            .filter(each -> each.getKey() != KeySpace.METADATA) // irrelevant to clients
+            .filter(each -> each.getKey() != KeySpace.METADATA) // has no topics
             .map(each -> "group " + each.getKey() + " on " + each.getValue())
             .collect(joining(", "));
     boolean isComplete = responding > nodes.size() / 2 && leaderByGroup.size() == groups.size();

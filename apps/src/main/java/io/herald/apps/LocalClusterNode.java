@@ -58,7 +58,7 @@ final class LocalClusterNode {
     flags.add(address("tcp-address", 4150 + offset));
     flags.add(address("http-address", 4151 + offset));
     flags.add(address("https-address", 4152 + offset));
-    flags.add("--port-offset=" + offset); // lookup and console use the HTTP host
+    flags.add("--port-offset=" + offset); // for the lookup and console ports
     flags.add(address("cluster-address", CLUSTER_PORT + offset));
     for (int seed = 0; seed < COUNT; seed++) {
       flags.add(address("cluster-seed", CLUSTER_PORT + portOffset + seed * PORT_STEP));
@@ -72,8 +72,9 @@ final class LocalClusterNode {
   }
 
   /**
-   * Called in the node's process, to halt it when its standard input ends. That input is a pipe
-   * from the supervisor, which the operating system closes even after {@code kill -9}.
+   * Makes the calling node process halt when its standard input ends. Standard input is a pipe from
+   * the supervisor process, and the operating system closes it when the supervisor exits, even
+   * after {@code kill -9}.
    */
   static void exitWithSupervisor() {
     Runnable watch =
@@ -81,7 +82,7 @@ final class LocalClusterNode {
           try {
             System.in.transferTo(OutputStream.nullOutputStream());
           } catch (IOException broken) {
-            // The supervisor is gone in this case too.
+            // A read error, like the end of the input, means that the supervisor has exited.
           }
           Runtime.getRuntime().halt(0);
         };
@@ -100,7 +101,7 @@ final class LocalClusterNode {
     return directory.resolve(name() + ".log");
   }
 
-  /** Exists while the node runs. */
+  /** The file with the node's process ID. It exists only while the node runs. */
   Path pidFile() {
     return directory.resolve(name() + ".pid");
   }
@@ -134,7 +135,7 @@ final class LocalClusterNode {
         new ProcessBuilder(command)
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()));
-    // Drop inherited settings, because they may be meant for a node with real data.
+    // Remove inherited HERALD_* variables, which may be meant for a node with real data.
     builder.environment().keySet().removeIf(name -> name.matches("HERALD_.*|NOTIFY_SOCKET"));
     builder.environment().put("HERALD_CLUSTER_SECRET", secret);
     process = builder.start();

@@ -52,14 +52,14 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry("akka.stream.impl.io.TLSActor", Level.ERROR),
           // Ratis logs each of its steps at INFO. RatisLog rate-limits its warnings.
           Map.entry(RatisLog.LOGGER, Level.WARN),
-          // The node itself reports that Cassandra is unavailable, once instead of at every
-          // attempt.
+          // Hide the driver's warning for every connection attempt. The node logs a
+          // Cassandra outage itself, once.
           Map.entry("com.datastax", Level.WARN),
           Map.entry("com.datastax.oss.driver.internal.core.control", Level.ERROR),
           Map.entry("com.datastax.oss.driver.internal.core.pool", Level.ERROR),
-          // A wrong data center stops the node, which logs the reason itself.
+          // Hide the driver's warning about a wrong data center; the node logs that and stops.
           Map.entry("com.datastax.oss.driver.internal.core.loadbalancing.helper", Level.ERROR),
-          // Requests that fail because the node has closed its session are harmless.
+          // Hide harmless warnings about requests that fail after the session was closed.
           Map.entry(
               "com.datastax.oss.driver.internal.core.util.concurrent.UncaughtExceptions",
               Level.ERROR),
@@ -98,7 +98,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
     return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
   }
 
-  /** Applies a node's settings, unless another configuration has replaced Logback. */
+  /** Applies the node's log prefix and level. Does nothing if the SLF4J backend is not Logback. */
   static void apply(NodeSettings node) {
     if (LoggerFactory.getILoggerFactory() instanceof LoggerContext) {
       System.setProperty(PREFIX, node.logPrefix());

@@ -95,19 +95,21 @@ final class Node {
   private static final Duration LISTED_WITHIN = Duration.ofSeconds(20);
 
   /**
-   * The shorter wait that applies once some topics have appeared in the registry. In a running
-   * cluster, a topic is missing only if it was deleted through a lookup port but not on the nodes.
+   * How long startup waits for the next stored topic to appear in the lookup registry, once some
+   * have appeared. The wait is short because a topic may never appear: it may have been deleted
+   * from the registry through a lookup port, but not from the store.
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
 
   /**
-   * Added to both waits for each missing topic, because a leader registers a whole shard at once.
+   * Extends the startup wait for the lookup registry by this much per topic that is still missing.
+   * A leader registers all topics of a shard at once, so a large shard takes longer to appear.
    */
   private static final Duration LISTING_PER_TOPIC = Duration.ofMillis(4);
 
   /**
-   * The polling interval grows by one step for every 500 stored topics, because each poll copies
-   * all topic names.
+   * While startup polls the lookup registry, the interval grows by {@code POLL_INTERVAL} for every
+   * 500 stored topics, because each poll copies all topic names.
    */
   private static final int TOPICS_PER_POLL = 500;
 
@@ -120,7 +122,8 @@ final class Node {
   private static final int HAND_OVER_DIVISOR = 3;
 
   /**
-   * The fraction of the remaining time (1/4) reserved for the store after clients are disconnected.
+   * The fraction (1/4) of the remaining drain timeout that is not spent waiting for clients, so
+   * that the store has time for its final writes.
    */
   private static final int STORE_DIVISOR = 4;
 
@@ -210,7 +213,7 @@ final class Node {
       settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
       settingsSync.serve(broker);
       backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);
-      if (!isShared) { // as with nsqd, an open port means that the node can serve
+      if (!isShared) { // recover before opening the ports, so that an open port means ready
         recoverStore();
         runTopics();
       }
@@ -241,7 +244,7 @@ final class Node {
       }
       announce(self, stored.size());
     } catch (Exception failure) {
-      Optional<Throwable> cause = shutdown.cause(); // later failures are only consequences
+      Optional<Throwable> cause = shutdown.cause(); // if shut down, report the root cause
       stop();
       throw cause.isPresent()
           ? new IllegalStateException(cause.get().getMessage(), cause.get())
@@ -467,7 +470,7 @@ final class Node {
               Behaviors.<Void>empty(),
               "herald",
               setup.and(BootstrapSetup.create(NodeConfig.of(settings, loops, store))));
-      for (int loop = 0; loop < loops.count(); loop++) { // these actors probe the loops
+      for (int loop = 0; loop < loops.count(); loop++) { // health checks ping these actors
         Props onLoop = DispatcherSelector.fromConfig(EventLoops.dispatcher(loop));
         NodeActors.start(system, Behaviors.empty(), "herald-loop-" + loop, onLoop);
       }
@@ -499,14 +502,14 @@ final class Node {
     @Override
     public CompletionStage<Listing> retry(TopicName topic) {
       return cluster
-          .syncRegistry() // other nodes can forward a publish before this one opens its ports
+          .syncRegistry() // a forwarded publish can arrive before startup has synced it
           .thenCompose(synced -> lookup.refresh(topic.value()))
           .thenCompose(fresh -> settingsSync.listing(topic, lookup.otherNodesWith(topic)))
           .thenCombine(external(topic), Listing::and);
     }
 
     private CompletionStage<Listing> external(TopicName topic) {
-      return settings.broker().tcpAddress().isPath() // a Unix socket node skips nsqlookupds
+      return settings.broker().tcpAddress().isPath() // then not listed in nsqlookupds
           ? CompletableFuture.completedFuture(Listing.NONE)
           : lookupds.listing(topic);
     }
@@ -734,8 +737,9 @@ final class Node {
   }
 
   /**
-   * Disconnects from external nsqlookupds after giving the new leaders time to register the topics,
-   * because a disconnected consumer looks up its topic right away, but only once.
+   * Disconnects from external nsqlookupds, but first gives the new leaders time to register this
+   * node's former topics there. A consumer looks up its topic once as soon as it loses its
+   * connection, and that lookup must find a node.
    */
   private void leaveLookupds() throws Exception {
     if (cluster.hasSuccessor() && !lookupds.addresses().isEmpty()) {

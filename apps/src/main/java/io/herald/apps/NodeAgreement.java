@@ -44,7 +44,7 @@ final class NodeAgreement implements SharedState {
   private volatile List<String> warnings = List.of();
   private final long startedNanos = System.nanoTime();
   private Map<String, String> values;
-  private List<Object> inputs = List.of(); // what received() last compared
+  private List<Object> inputs = List.of(); // lets received() skip unchanged input
   private CompletableFuture<Boolean> saved = CompletableFuture.completedFuture(false);
 
   /** Reads the stored state; {@code self} is this node's cluster address. */
@@ -120,7 +120,8 @@ final class NodeAgreement implements SharedState {
   private void warn(Map<Endpoint, DataSettings> others, boolean isMember, Set<Endpoint> overdue) {
     Map<String, DataSettings> nodes = new HashMap<>(Map.of(self.toString(), state));
     others.forEach((node, its) -> nodes.put(node.toString(), its));
-    // A node that is still starting may be about to change the values.
+    // Report differences only once this node is a member or has heard from another node.
+    // Before that, it is still starting and may be about to change the cluster-wide values.
     List<String> found =
         state.version() > 0 && (isMember || !others.isEmpty())
             ? state.differences(nodes)

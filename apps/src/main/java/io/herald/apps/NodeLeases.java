@@ -48,7 +48,7 @@ final class NodeLeases implements AutoCloseable {
   private final SessionFile sessionFile;
   private final CompletionStage<Boolean> formerEnded;
   private final CompletableFuture<Done> joined = new CompletableFuture<>();
-  private volatile String obstacle = "waiting for a lease from Cassandra"; // last logged
+  private volatile String obstacle = "waiting for a lease from Cassandra"; // why not joined
   private volatile LeaseLeadership leadership; // null until open() is called
   private Supplier<Set<Endpoint>> reachable;
   private TransferDamper damper;
@@ -58,10 +58,12 @@ final class NodeLeases implements AutoCloseable {
     this.table = table;
     this.settings = settings;
     this.sessionFile = new SessionFile(directory);
-    this.formerEnded = sessionFile.endFormer(table); // early, so the old shards fail over
+    this.formerEnded = sessionFile.endFormer(table); // now, to speed up failover
   }
 
-  /** Creates the leadership, which leads nothing until {@link #join}. */
+  /**
+   * Creates the lease-based leader election. It acquires no shard until {@link #join} is called.
+   */
   Leadership open(ActorSystem<?> system) {
     var holder =
         new LeaseHolder(
@@ -89,7 +91,7 @@ final class NodeLeases implements AutoCloseable {
     broker.stats().leases(() -> Optional.of(leadership.metrics()));
     CompletionStage<?> unused =
         formerEnded
-            .exceptionally(failure -> false) // the old lease expires instead
+            .exceptionally(failure -> false) // if not released, the old lease just expires
             .thenCompose(
                 isEnded -> {
                   if (isEnded) {

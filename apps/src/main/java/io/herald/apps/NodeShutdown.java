@@ -39,7 +39,7 @@ final class NodeShutdown {
     var unused = terminated.whenComplete((end, failure) -> fail("the actor system has terminated"));
   }
 
-  /** Registers the drain, which runs before anything else stops and may block. */
+  /** Registers the task that drains the node. It runs before anything else stops, and may block. */
   void drainWith(Runnable task) {
     drain = task;
     shutdown.addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "herald-drain", this::drain);

@@ -32,8 +32,8 @@ final class PortCheck implements AutoCloseable {
   private PortCheck() {}
 
   /**
-   * Binds each port. Port 0, Unix sockets and unknown hosts are left to the listeners. A node can
-   * run without its console, so that port only causes a warning.
+   * Binds each configured port, except for port 0, Unix sockets and unresolvable hosts. If only the
+   * console's port is in use, that is just a warning, because a node can run without its console.
    *
    * @throws IllegalStateException naming the flag of the first address that cannot be bound
    */

@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
 final class ReplicatedNodeStore implements NodeStore {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicatedNodeStore.class);
 
-  /** Event overhead in addition to messages or keys, such as a segment index. */
+  /** Bytes allowed in a stored event besides its messages or keys, such as for a segment index. */
   private static final int EVENT_OVERHEAD_BYTES = 256 << 10;
 
   /** The size of the Raft log; a node that lags further behind copies another node's store. */
@@ -65,8 +65,8 @@ final class ReplicatedNodeStore implements NodeStore {
   private boolean isClosed;
 
   /**
-   * Waits until this node's host name resolves, because a machine may be up before its DNS record
-   * is.
+   * Creates the store. Blocks until this node's host name resolves, because a machine may be up
+   * before its DNS record exists.
    */
   ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys)
       throws IOException {
@@ -77,7 +77,8 @@ final class ReplicatedNodeStore implements NodeStore {
               + directory.path()
               + ". Run it again before you start this node");
     }
-    // The startup banner would be too late for a node that is killed while catching up.
+    // Log the memory warning now. The startup banner has it too, but a node that runs out of
+    // memory while catching up is killed before the banner is printed.
     HeapSize.warning(true).ifPresent(LOG::warn);
     Endpoint own = settings.cluster().listenAddress();
     while (!own.isResolvable()) {
@@ -165,7 +166,7 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public void beforeJoining(ActorSystem<?> system) throws IOException {
     store = EmbeddedStore.of(system);
-    system.classicSystem().registerOnTermination(this::close); // before the store closes
+    system.classicSystem().registerOnTermination(this::close); // stop Raft before the store
     replicas.start(store);
     SealedSegments.compress(store);
   }
@@ -203,8 +204,8 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public InputStream backup(Set<String> topics) {
     replicas.requireAdmitted();
-    // Start the backup before the check, because a topic whose Raft group has no quorum
-    // may appear not to exist.
+    // Start the backup before checking that the topics exist. Otherwise, a topic whose Raft
+    // group has no quorum could be reported as nonexistent.
     InputStream backup = replicas.backup(topics);
     EmbeddedNodeStore.checkExist(topics, store);
     return backup;

@@ -52,7 +52,7 @@ final class StartCommand implements Callable<Integer> {
   private static final int STOPPED = 0;
   private static final int FAILED = 1;
 
-  /** The launcher handles this flag. */
+  /** Ignored here, because the launcher script implements this flag. */
   private static final String SUPERVISE = "--supervise";
 
   private static final int CAUSE_CHARACTERS_MAX = 500;
@@ -64,7 +64,10 @@ final class StartCommand implements Callable<Integer> {
   private static final String DNS_TTL = "networkaddress.cache.ttl";
   private static final String DNS_TTL_SECONDS = "5";
 
-  /** A started server; see {@link RunningNode}. The last line of its banner signals readiness. */
+  /**
+   * A started server; see {@link RunningNode} for the fields. {@code screen} is the startup banner,
+   * whose last line tells scripts that the server is ready.
+   */
   record RunningServer(
       List<String> screen, Runnable stop, Supplier<Duration> stopLimit, CompletionStage<?> ended) {}
 
@@ -273,7 +276,8 @@ final class StartCommand implements Callable<Integer> {
       byte[] words = state.getBytes(UTF_8);
       ByteBuffer message = ByteBuffer.allocateDirect(words.length).put(words);
       try {
-        // Loads the native library that has these sockets, even if the kernel blocks io_uring.
+        // This call loads Netty's native library, which provides Unix datagram sockets. That
+        // works even if the kernel does not allow io_uring.
         var unused = IoUring.isAvailable();
         Socket socket = Socket.newSocketDomainDgram();
         try {

@@ -34,8 +34,9 @@ final class Subcommands {
   }
 
   /**
-   * Loads the command that the arguments name. Unless that command is the first argument, the other
-   * commands are added as summaries, for the help and for spelling suggestions.
+   * Adds the subcommand that the arguments name to {@code herald}, fully loaded. Unless that name
+   * is the first argument, also adds a stub with just the description for every other subcommand,
+   * so that picocli can print the help or suggest a spelling.
    */
   CommandLine addTo(CommandLine herald, List<String> arguments) {
     String named = arguments.stream().filter(byName::containsKey).findFirst().orElse("");

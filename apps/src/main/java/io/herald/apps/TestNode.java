@@ -51,7 +51,7 @@ final class TestNode implements AutoCloseable {
         "--test needs a writable temporary or working directory: " + problem);
   }
 
-  /** The line that tells programs where to connect; it also signals readiness. */
+  /** The JSON line that tells the parent process that the node is ready, and where to connect. */
   private record Addresses(
       Path dataPath,
       String tcpAddress,

@@ -37,9 +37,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /**
- * Lets an independent node that creates a topic copy the topic's settings and pauses from the other
- * nodes. Otherwise, a paused channel would deliver on the new node, and messages that consumers
- * fail on would be redelivered there forever.
+ * Copies a topic's settings and pauses from the other nodes when an independent node (embedded
+ * store) creates that topic. Otherwise, the new topic would have default settings: a channel that
+ * is paused elsewhere would deliver here, and failing messages would be redelivered forever.
  */
 public final class TopicSettingsSync {
   private static final String NAME = "herald-settings";
@@ -59,7 +59,7 @@ public final class TopicSettingsSync {
     this.reachable = reachable;
   }
 
-  /** Starts responding to other nodes. */
+  /** Starts the actor that answers other nodes' requests for a topic's settings. */
   void serve(Broker broker) {
     Behavior<Ask> answering =
         Behaviors.receiveMessage(
@@ -74,8 +74,9 @@ public final class TopicSettingsSync {
   }
 
   /**
-   * Runs the query, and meanwhile tells other nodes that the topic does not exist here, so that two
-   * nodes that create the same topic never wait for each other.
+   * Runs {@code query}, which asks the other nodes for the topic's settings. Meanwhile, this node
+   * answers their requests as if it did not have the topic, so that two nodes that create the same
+   * topic never wait for each other.
    */
   CompletionStage<Listing> whileCreating(
       TopicName topic, Supplier<CompletionStage<Listing>> query) {
@@ -121,7 +122,8 @@ public final class TopicSettingsSync {
   }
 
   /**
-   * Queries the nodes with these Akka addresses. Waits only for reachable ones, and never fails.
+   * Asks the nodes with these Akka addresses for the topic's settings, and merges their responses.
+   * Never fails: if a node is unreachable or does not respond, the result is marked as incomplete.
    */
   CompletionStage<Listing> listing(TopicName topic, List<String> nodes) {
     CompletionStage<Listing> all = CompletableFuture.completedStage(Listing.NONE);

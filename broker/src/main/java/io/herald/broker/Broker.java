@@ -69,14 +69,15 @@ public interface Broker {
       Cancellation cancellation);
 
   /**
-   * Publishes a later part of a request that is too large to be stored at once. The topic's publish
-   * limit treats such parts leniently, because the request could otherwise never complete. It
-   * rejects a part only if the parts together are oversized and the limit is still recovering from
-   * another publisher's oversized batch.
+   * Publishes the second or a later part of a request that is too large to be stored at once. The
+   * topic's rate limit does not count the request's earlier parts against this part, because the
+   * request could otherwise never complete. It rejects this part only if the whole request is
+   * oversized for the limit, and another publisher's oversized batch has already overdrawn the
+   * limit.
    *
    * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
-   * @param isAdmitted whether the request's largest part is already stored; if so, the limit never
-   *     rejects this part
+   * @param isAdmitted whether the request's largest part is already stored; if so, the rate limit
+   *     never rejects this part
    */
   default CompletionStage<Published> publishRest(
       TopicName topic,

@@ -108,22 +108,24 @@ public final class LocalBroker implements Broker {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
 
   /**
-   * Slightly shorter than the HTTP request timeout, so that the response can include the reason.
+   * The timeout for changes. It is slightly shorter than the HTTP request timeout, so that an HTTP
+   * client gets the broker's error message rather than a generic timeout.
    */
   private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(55);
 
-  /** How long statistics wait for a store that is slow to load a cursor. */
+  /** The longest that a stats request waits for channels to load their cursors from the store. */
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
 
   /**
-   * How long statistics wait for fresh counters when there are too many topics to await loading.
+   * The longest that a stats request waits for up-to-date counters on a node with more than {@code
+   * AWAITED_TOPICS_MAX} topics. Such a node responds without waiting for all topics to load.
    */
   private static final Duration MANY_TOPICS_LIMIT = Duration.ofMillis(200);
 
-  /** Up to this many topics load quickly, so statistics wait for them rather than be incomplete. */
+  /** With at most this many topics, a stats request waits until all of them have loaded. */
   public static final int AWAITED_TOPICS_MAX = 32;
 
-  /** The longest that statistics wait for such a small number of topics to load. */
+  /** The longest that a stats request waits for up to {@code AWAITED_TOPICS_MAX} topics to load. */
   public static final Duration AWAITED_TOPICS_LIMIT = Duration.ofSeconds(10);
 
   /**
@@ -201,7 +203,7 @@ public final class LocalBroker implements Broker {
             settings
                 .cluster()
                 .rebalanceInterval()
-                .dividedBy(2), // so that each round sees fresh data
+                .dividedBy(2), // so that every rebalancing sees a fresh load
             NodeClock::monotonicNanos);
     Behavior<TopicsProtocol.Command> all =
         Topics.create(shared, shards, settings.cluster().defaultPartitions(), connections::tellAll);
@@ -247,8 +249,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * The owner ID of this node's archive objects. The cluster ID is present, because a node joins
-   * its cluster before it runs any partition.
+   * The owner ID of this node's archive objects. With the replicated store, it is derived from the
+   * cluster ID, which is known here because a node joins its cluster before it runs any partition.
    */
   private long owner(SegmentArchive objects) {
     long restoredMillis = store.restoredMillis().getAsLong();
@@ -260,8 +262,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Schedules the periodic cleanup of deleted partitions. After a failure, their tombstones remain
-   * for the next sweep.
+   * Schedules the next sweep, which deletes the archive objects and tombstones of deleted
+   * partitions. If a sweep fails, the tombstones remain, so the next sweep retries.
    */
   private void sweepLater(Tombstones tombstones) {
     Runnable sweep =
@@ -281,7 +283,7 @@ public final class LocalBroker implements Broker {
    * leads. Tombstones in other shards are left out, because a follower's replica may be incomplete.
    */
   private CompletionStage<List<String>> ledPartitionIds() {
-    if (!shards.unavailableShards().isEmpty()) { // recovering them may need the tombstones
+    if (!shards.unavailableShards().isEmpty()) { // no sweep: shard recovery may need tombstones
       return CompletableFuture.completedStage(List.of());
     }
     return store
@@ -294,7 +296,10 @@ public final class LocalBroker implements Broker {
         .runWith(akka.stream.javadsl.Sink.seq(), system);
   }
 
-  /** Must run before any partition starts, because partitions depend on the disk keeper. */
+  /**
+   * Starts the actor that monitors free disk space. Must run before any partition starts, because
+   * partitions depend on that actor.
+   */
   private void startDiskKeeper() {
     if (store.disk() != DiskSpace.UNLIMITED) {
       stats.disk().compressedBy(store.disk().compression());
@@ -322,8 +327,9 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Logs exhausted memory budgets. Topics, keys and channels log their own shortages, and the
-   * caches are meant to be full.
+   * Logs a warning for each exhausted memory budget. The budgets for topics, keys and channels are
+   * omitted because their users log shortages themselves, and the caches because they are normally
+   * full.
    */
   private void logShortages() {
     logShortage(HeapBudget.CONNECTIONS, "Close some of those connections, disable compression");
@@ -421,7 +427,8 @@ public final class LocalBroker implements Broker {
             names -> {
               Set<TopicName> all = new HashSet<>(names);
               all.addAll(stats.topics().keySet());
-              // The store omits a shard if none of its replicas responds, so add its topics.
+              // Add topics that the lookup registry lists but that are unavailable. The
+              // store's list omits a shard's topics if none of its replicas responds.
               shared.listener().announcedTopics().keySet().stream()
                   .filter(name -> directory.unavailableReason(name).isPresent())
                   .forEach(all::add);
@@ -684,7 +691,7 @@ public final class LocalBroker implements Broker {
     } else if (cancellation.isCanceled()) {
       return CompletableFuture.failedFuture(Cancellation.error());
     }
-    Cancellation step = new Cancellation(); // per query: a request may make thousands
+    Cancellation step = new Cancellation(); // cancels only this query, not all of the caller's
     CompletionStage<PartitionResults> results =
         topicRequests.ask(false, replyTo -> new TopicsProtocol.Ask(topic, request, step, replyTo));
     cancellation.during(results, Signal.CLOSED, step::cancel);
@@ -770,9 +777,9 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * The reason why clients should use other nodes, or empty. A full disk is not such a reason,
-   * because only consumers can free the space. Neither are write failures of the embedded store,
-   * because no other node has its messages.
+   * The reason why clients should use other nodes, or empty. A full disk does not count, because
+   * consumers must still connect here to free space. Write failures of the embedded store do not
+   * count either, because no other node has this node's messages.
    */
   public Optional<String> unavailableReason() {
     boolean isDiskMissing = reserve.trouble() != null && store.disk().absence().isPresent();
@@ -786,6 +793,6 @@ public final class LocalBroker implements Broker {
   public Optional<String> writeFailureReason() {
     return Stream.of(Optional.ofNullable(reserve.trouble()), store.trouble().get())
         .flatMap(Optional::stream)
-        .reduce((full, failed) -> full + ". Also: " + failed); // freeing space may not be enough
+        .reduce((full, failed) -> full + ". Also: " + failed); // report both problems
   }
 }

@@ -31,7 +31,9 @@ public final class LocalBackupPart implements Backup.Part {
     /** Blocks until the store contains all previously acknowledged writes. */
     void catchUp();
 
-    /** Fails if the replica may have lacked data at any time since this backup part was created. */
+    /**
+     * Fails if this node's replica may have lacked data at any time since the backup began on it.
+     */
     default void checkIsComplete() throws IOException {}
   }
 
@@ -74,7 +76,8 @@ public final class LocalBackupPart implements Backup.Part {
   }
 
   private List<String> ids() throws IOException {
-    // A damaged or missing log may have no files; it must not be omitted silently.
+    // Also list damaged and missing logs, which may have no files, so that the backup does not
+    // omit them silently.
     return Stream.of(store.ids(), store.damaged().keySet(), store.markedSegments())
         .flatMap(Collection::stream)
         .distinct()

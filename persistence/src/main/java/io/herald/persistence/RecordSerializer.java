@@ -338,7 +338,8 @@ public final class RecordSerializer extends SerializerWithStringManifest {
       }
 
       /**
-       * The cast is safe, because record accessors and constructors throw no checked exceptions.
+       * Converts a failure of a record's accessor or constructor to an unchecked exception. The
+       * cast is safe, because neither can throw a checked exception.
        */
       private static RuntimeException unchecked(Throwable failure) {
         if (failure instanceof Error error) {

@@ -57,7 +57,7 @@ public final class SealedSegments implements Compressor.Policy {
     if (!persistenceId.startsWith(SEGMENT)) {
       return List.of();
     }
-    // If the manifest has not been read yet, this segment is found when it is.
+    // Skip the segment if its manifest has not been read yet; reading the manifest reports it.
     Partition partition = partitionOf(persistenceId);
     long number = Long.parseLong(persistenceId.substring(persistenceId.lastIndexOf('|') + 1));
     return partition != null && partition.isSealed(number) ? List.of(persistenceId) : List.of();
@@ -83,7 +83,10 @@ public final class SealedSegments implements Compressor.Policy {
         .toList();
   }
 
-  /** The part of a manifest that matters here; its size does not grow with the backlog. */
+  /**
+   * Follows one partition's manifest to track which segments are sealed. Its memory use does not
+   * grow with the backlog.
+   */
   private final class Partition {
     private final RecordFollower manifest;
     private final Set<Long> compacted = new HashSet<>();

@@ -36,7 +36,7 @@ public final class ChannelCommand extends CommandGroup {
 
   private final PrintStream out;
   private final Confirmation confirmation;
-  private boolean isBeforeOldest; // prints the warning only once per command
+  private boolean isBeforeOldest; // whether the "no messages that old" warning was printed
 
   public ChannelCommand(PrintStream out, Confirmation confirmation) {
     this.out = out;
@@ -149,7 +149,8 @@ public final class ChannelCommand extends CommandGroup {
   }
 
   /**
-   * Sends a request with a position. A time before the oldest message selects the oldest message.
+   * Sends a request whose parameter {@code name} is a position in the topic's log. If the position
+   * is a time before the oldest message, prints a warning and retries with "beginning".
    */
   private NodeResponses position(NodeOptions node, RequestTarget target, String name, String place)
       throws NodeException {
@@ -401,8 +402,8 @@ public final class ChannelCommand extends CommandGroup {
     }
 
     /**
-     * Adds up a connection's rows; with a shared store, each partition leader reports only its
-     * part.
+     * Sums two rows of the same client connection. With a shared store, a connection can have
+     * several rows, because each node reports only the counts for the partitions that it leads.
      */
     ClientRow plus(ClientRow other) {
       return new ClientRow(

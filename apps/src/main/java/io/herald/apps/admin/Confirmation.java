@@ -9,8 +9,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 
 /**
- * Makes the user confirm a destructive action by typing the name. Without a terminal, the command
- * requires {@code --yes}.
+ * Makes the user confirm a destructive action by typing the name of the topic or channel. Without a
+ * terminal, the command requires {@code --yes}.
  */
 public final class Confirmation {
   private final UnaryOperator<String> terminal;
@@ -62,7 +62,7 @@ public final class Confirmation {
     try {
       unfinished = Traffic.read(node, subject, null).unfinished(subject);
     } catch (NodeException unknown) {
-      unfinished = 0; // a damaged topic can still be deleted
+      unfinished = 0; // failing to read the stats must not block the action
     }
     demand(spec, given, action, subject, unfinished == 0 ? "" : DiscardPolicy.describe(unfinished));
     if (unfinished > 0 && given) {

@@ -71,7 +71,7 @@ final class Human {
           return duration;
         }
       } catch (IllegalArgumentException | ArithmeticException wrong) {
-        // rejected below
+        // Handled like a negative duration, by the exception below.
       }
       throw new TypeConversionException("must be a duration such as 500ms, 90s or 1h30m");
     }

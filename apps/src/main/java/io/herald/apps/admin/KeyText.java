@@ -29,7 +29,9 @@ final class KeyText {
         List.of());
   }
 
-  /** What the channel is ordered by, with the totals. */
+  /**
+   * Returns a sentence on how the channel is ordered, with its active keys and waiting messages.
+   */
   static String order(ChannelKeys keys) {
     return isByPartition(keys.orderBy())
         ? "ordered by partition: each delivers one message at a time, to one consumer"
@@ -41,7 +43,8 @@ final class KeyText {
   }
 
   /**
-   * The totals, followed by advice if keys are blocked or too many messages wait for their keys.
+   * The channel's key and message counts as text, followed by advice if keys are blocked or too
+   * many messages are waiting behind their keys.
    */
   private static List<String> summary(ChannelKeys keys) {
     List<String> sentences = new ArrayList<>(List.of(order(keys)));

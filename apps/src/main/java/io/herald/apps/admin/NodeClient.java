@@ -155,7 +155,7 @@ final class NodeClient {
    */
   Published publish(RequestTarget target, byte[] body, boolean hasKey) throws NodeException {
     long started = System.nanoTime();
-    NodeException inDoubt = null; // an unknown outcome; reported even after a rejection
+    NodeException inDoubt = null; // last unknown outcome; added to the final error
     while (true) {
       try {
         return attemptPublish(target, body);
@@ -179,7 +179,7 @@ final class NodeClient {
               ? failure
               : NodeException.of(List.of(inDoubt, failure, new NodeException(MAY_BE_STORED)));
         }
-        if (inDoubt == null) { // otherwise keep the node: independent nodes share no keys
+        if (inDoubt == null) { // never switch while in doubt: deduplication may be per node
           current = (current + 1) % nodes.size();
         }
         LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
@@ -249,7 +249,7 @@ final class NodeClient {
       NodeException refusal =
           Rejection.of(node(), target, status, answer(request.getErrorStream()))
               .retryAfter(request.getHeaderFieldLong("Retry-After", 0));
-      String stored = request.getHeaderField("Herald-Published"); // count, if partly stored
+      String stored = request.getHeaderField("Herald-Published"); // messages stored anyway
       throw stored == null
           ? refusal
           : new NodeException(refusal.getMessage() + " (it stored " + stored + " of this batch)");
@@ -258,7 +258,8 @@ final class NodeClient {
   }
 
   /**
-   * Tries the nodes in turn. This cannot apply a change twice, because no POST has been sent yet.
+   * Connects to the first reachable node, starting with the one used last. Trying another node
+   * cannot apply a change twice, because a POST is sent only after this method returns.
    */
   private HttpURLConnection connect(RequestTarget target, String method, Duration timeout)
       throws IOException {

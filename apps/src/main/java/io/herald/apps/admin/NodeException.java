@@ -5,7 +5,7 @@ import java.util.stream.Collectors;
 
 /** A request to a node failed; the message is printed as one line. */
 public final class NodeException extends Exception {
-  /** The exit code if some nodes did not respond, or know that topics are missing. */
+  /** The exit code if some nodes did not respond, or report that some topics are unavailable. */
   static final int INCOMPLETE = 3;
 
   /** The exit code of a status command that has shown a problem. */
@@ -94,7 +94,10 @@ public final class NodeException extends Exception {
     return status == 400 && getMessage().matches(".*timestamp \\S+ is before the retained range.*");
   }
 
-  /** Combines failures into one line; the result is incomplete only if all of them are. */
+  /**
+   * Combines failures into one exception with a one-line message. Its exit code is {@code
+   * INCOMPLETE} only if that is the exit code of every failure.
+   */
   static NodeException of(List<NodeException> failures) {
     String problems =
         failures.stream().map(Throwable::getMessage).distinct().collect(Collectors.joining("; "));

@@ -28,7 +28,7 @@ final class NodeOptions extends HttpOptions {
     return new NodeResponses(client, client.search(forAll(target)));
   }
 
-  /** Queries one of the nodes that responded earlier. */
+  /** Queries only the node {@code name}, which is a key of an earlier result's {@code byNode()}. */
   NodeResponses ask(RequestTarget target, String name) throws NodeException {
     return ask(thisNode ? target : target.with("node", name));
   }
@@ -43,7 +43,9 @@ final class NodeOptions extends HttpOptions {
     return new NodeResponses(client, client.change(forAll(target), body));
   }
 
-  /** Applies a change on one of the nodes that responded earlier. */
+  /**
+   * Applies a change only on the node {@code name}, a key of an earlier {@code byNode()} result.
+   */
   NodeResponses change(RequestTarget target, String name) throws NodeException {
     return change(thisNode ? target : target.with("node", name));
   }
@@ -123,17 +125,17 @@ final class NodeOptions extends HttpOptions {
   }
 
   /**
-   * Deletes a topic or channel. Deleting a missing one succeeds on the nodes, so this first checks
-   * that it exists.
+   * Deletes a topic or channel, and fails if it did not exist. Existence is checked beforehand,
+   * because the nodes report success even when there is nothing to delete.
    */
   void delete(PrintStream out, Subject subject) throws NodeException {
     boolean existed;
     try {
       existed = holders(subject) != 0;
     } catch (NodeException unreadable) {
-      existed = true; // a damaged topic can still be deleted
+      existed = true; // failing to read it must not block the deletion
     }
-    NodeResponses responses = change(subject.to("delete")); // also clears the lookup registry
+    NodeResponses responses = change(subject.to("delete")); // sent anyway, to clean up lookups
     if (!existed) {
       throw missing(subject);
     }
@@ -145,7 +147,7 @@ final class NodeOptions extends HttpOptions {
     try {
       return ask(subject.to("config")).byNode().size();
     } catch (NodeException failure) {
-      // An nsqd has no such endpoint.
+      // A permanent error is expected from an nsqd, which has no config endpoint.
       if (failure.isNotFound() || failure.isPermanent() || failure.isOnSilentNode()) {
         return failure.isNotFound() ? 0 : UNKNOWN;
       }

@@ -44,7 +44,7 @@ final class NodeResponses {
   /** Adds the node's name to each object that describes a partition or a client. */
   private static JsonNode marked(JsonNode answer, String node) {
     if (answer instanceof ObjectNode fields
-        && !fields.hasNonNull("node") // a replica mismatch already names its node
+        && !fields.hasNonNull("node") // replica mismatch reports already have a node
         && (fields.has("partition") || fields.has("client_id"))) {
       fields.put("node", node);
     }

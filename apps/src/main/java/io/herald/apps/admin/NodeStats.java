@@ -71,8 +71,8 @@ final class NodeStats {
   }
 
   /**
-   * The counter for a field. Fields that are not counters, such as {@code client_count}, are summed
-   * like the depth.
+   * Returns the {@code Count} that defines how a stats field is combined across nodes. Fields
+   * without a {@code Count}, such as {@code client_count}, are summed, like the depth.
    */
   private static Count count(String field) {
     return Stream.of(Count.values())

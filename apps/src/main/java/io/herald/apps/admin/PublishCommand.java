@@ -106,7 +106,7 @@ public final class PublishCommand implements Callable<Integer> {
   @Mixin private HttpOptions node;
 
   private final List<byte[]> lines = new ArrayList<>();
-  private int linesBytes; // the size of the lines in a request body
+  private int linesBytes; // the total size of "lines", including their length prefixes
   private long published;
 
   public PublishCommand(InputStream in, PrintStream out) {

@@ -95,7 +95,10 @@ public final class RedriveCommand implements Callable<Integer> {
     return node.ask(peek, holder).read(Peek.class).get(0).total();
   }
 
-  /** Builds one request. A dry run sends only one, because another would find the same messages. */
+  /**
+   * Builds a request to redrive up to {@code wanted} messages. A dry run gets a higher cap, because
+   * it sends only one request: a second would count the same messages again.
+   */
   private RequestTarget round(long wanted) {
     long most = Math.min(wanted, dryRun ? 10 * ROUND_MAX : ROUND_MAX);
     return filter
@@ -122,8 +125,8 @@ public final class RedriveCommand implements Callable<Integer> {
   }
 
   /**
-   * Prints how many dead letters remain. This needs a new count, because a redrive that reaches its
-   * limit does not read the remaining ones.
+   * Prints how many dead letters remain. Queries the nodes for that number, because a redrive that
+   * stops at its limit does not count the rest.
    */
   private void printRemaining(NodeResponses holders, TopicName letters, boolean isAtLimit)
       throws NodeException {

@@ -9,8 +9,9 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Explains an error response in the user's terms. It names the node only if another node could
- * respond differently, and the endpoint only if the response explains nothing.
+ * Turns a node's HTTP error response into a message for the CLI user. The message includes the
+ * node's address only if the error may be specific to that node, and the request path only if the
+ * response itself gives no useful explanation.
  */
 final class Rejection {
   private Rejection() {}

@@ -24,8 +24,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Converts the replicas of a stopped node into an embedded store. The Raft logs are removed last,
- * so after an interruption no node can start on the directory, and the conversion can be repeated.
+ * Converts the replicas of a stopped node into an embedded store. The Raft logs are removed last.
+ * If the conversion is interrupted, their presence keeps a node from starting on the half-converted
+ * directory, and lets the user run the conversion again.
  */
 public final class StandaloneRecovery {
   /** The subdirectory of the data directory that contains the Raft logs. */
@@ -117,8 +118,9 @@ public final class StandaloneRecovery {
   }
 
   /**
-   * Prints the cluster-wide settings as flags. The node may have inherited these settings from the
-   * cluster, and without them it could delete messages that it has retained so far.
+   * Prints the flags that preserve the former cluster's settings, such as retention. Without these
+   * flags, the standalone node could fall back to defaults and delete messages that it has retained
+   * so far.
    */
   private void printSettings() throws IOException {
     Path file = dataPath.resolve(DataSettings.FILE);

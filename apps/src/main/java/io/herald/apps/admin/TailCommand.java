@@ -160,7 +160,7 @@ public final class TailCommand implements Callable<Integer> {
   private void consume(Subject subject) throws NodeException, InterruptedException {
     // Check the address and the token first, because the consumer would retry forever.
     var unused = node.client().get(RequestTarget.of("/nodes"));
-    try { // likewise, check that the token has access to the topic
+    try { // Check access to the topic too, because the consumer would retry forever.
       unused = node.client().get(RequestTarget.of("/lookup").with("topic", subject.topic()));
     } catch (NodeException failure) {
       if (failure.isPermanent()) {

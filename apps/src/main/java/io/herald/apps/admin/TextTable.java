@@ -41,7 +41,8 @@ public final class TextTable {
   private static final String NODE = "NODE";
 
   /**
-   * The message body column. A body that does not fit moves below its row, not to a second table.
+   * The title of the message body column. A table that is too wide is normally split in two, but a
+   * body that does not fit is printed below its row instead.
    */
   private static final String BODY = "BODY";
 
@@ -227,7 +228,10 @@ public final class TextTable {
     return lines;
   }
 
-  /** The column widths. To fit the line, they ignore long cells, but as few as possible. */
+  /**
+   * Computes the column widths. While the table is too wide, the widest column is narrowed to its
+   * next-longest cell, so that as few cells as possible overflow their column.
+   */
   private static int[] widths(List<List<String>> rows) {
     int last = rows.get(0).size() - 1;
     int[] widths = new int[last + 1];

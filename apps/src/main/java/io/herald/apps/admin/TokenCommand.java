@@ -28,7 +28,9 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code herald token}: edits the callers file. It does not contact a node. */
+/**
+ * {@code herald token}: edits the callers file ({@code --auth-file}), without contacting a node.
+ */
 @Command(
     name = "token",
     customSynopsis = {

@@ -111,7 +111,8 @@ public final class TopicCommand extends CommandGroup {
             .with("ordered", ordered ? "true" : null);
     int before = partitions(node.client(), subject);
     node.client().change(target);
-    // Check a new topic too, because another client may have created it meanwhile.
+    // If the topic did not exist, read its partition count again: another client may have
+    // created it meanwhile with a different count.
     int actual = before > 0 || partitions == 0 ? before : partitions(node.client(), subject);
     String exists = "already exists with " + TextTable.count(actual, "partition");
     if (partitions > 0 && actual > 0 && actual != partitions) {

@@ -16,8 +16,9 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Follows all partitions of a topic on all nodes, using only queries. Uses {@code /message/search}
- * instead of {@code /message/read}, whose frames cannot be forwarded to an independent node.
+ * Reads new messages from all partitions of a topic on all nodes, without subscribing to a channel.
+ * Uses {@code /message/search}, because {@code /message/read} returns binary frames, which one
+ * independent node cannot relay from another.
  */
 final class TopicFollower {
   /** The most messages to buffer across all partitions, and also to fetch in one request. */
@@ -47,12 +48,13 @@ final class TopicFollower {
   }
 
   /**
-   * Starts at the topic's last {@code count} messages. They may all be in any one partition, so
-   * this reads that many from each and skips the oldest.
+   * Starts at the topic's last {@code count} messages. They may all be in a single partition, so
+   * this starts {@code count} messages before the end of every partition, and polling then discards
+   * the oldest until {@code count} remain.
    */
   void startAtLast(long count) throws NodeException {
     if (count > 0) {
-      startAt("last:" + count); // only the node knows the gaps in its offsets
+      startAt("last:" + count); // resolved by the node, because offsets can have gaps
     }
     long available = 0;
     for (Row<PartitionContents> row : partitions(describe())) {
@@ -114,14 +116,14 @@ final class TopicFollower {
         return;
       }
     }
-    toSkip = 0; // compacted partitions have fewer messages than offsets
+    toSkip = 0; // may still be positive, because compaction leaves gaps in the offsets
     described.requireAll();
   }
 
   /**
-   * Takes over the cursor that this partition had under another node's name. With a shared store,
-   * the contacted node reports all partitions as its own, so their names change when the client
-   * fails over to another node.
+   * Removes and returns the read position that is recorded for this partition under another node's
+   * name, if any. With a shared store, the contacted node reports all partitions as its own, so a
+   * partition's node name changes when the client fails over to another node.
    */
   private Optional<Cursor> moved(PartitionName name, NodeResponses described) {
     return cursors.keySet().stream()

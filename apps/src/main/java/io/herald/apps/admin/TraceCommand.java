@@ -46,7 +46,7 @@ public final class TraceCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     RequestTarget target = Subject.topic(spec, topic).at("/message/trace").with("id", id);
     NodeResponses found = node.ask(target);
-    node.print( // only one node has the ID, because independent nodes' IDs start apart
+    node.print( // only one node has this ID, because nodes start at different offsets
         out, found, Trace.class, (trace, same) -> trace, TraceCommand::lines);
     return 0;
   }

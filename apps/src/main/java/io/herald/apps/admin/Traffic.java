@@ -163,7 +163,8 @@ final class Traffic {
   private static void add(Map<String, Parts> all, String name, String node, JsonNode part) {
     Map<String, JsonNode> byNode =
         all.computeIfAbsent(name, any -> new Parts(new TreeMap<>())).byNode();
-    // With --this-node, a node lists a topic once for each node that has its partitions.
+    // With --this-node, one response can list a topic several times (once per node that has
+    // its partitions). Give each entry a unique key, so that none is overwritten.
     byNode.put(byNode.containsKey(node) ? node + " " + byNode.size() : node, part);
   }
 

@@ -43,7 +43,8 @@ final class DiskQueue implements Closeable {
       Pattern.compile("-?\\d+\n(\\d{1,18}),(\\d{1,18})\n(\\d{1,18}),(\\d{1,18})\n");
 
   /**
-   * Identifies a record. It includes the message ID, because a re-created queue reuses positions.
+   * Identifies a record in an nsqd disk queue. File and offset are not enough, because nsqd reuses
+   * them if the queue is re-created, so the message ID is included.
    */
   record Mark(long file, long offset, String id) {}
 
@@ -118,10 +119,10 @@ final class DiskQueue implements Closeable {
   }
 
   /**
-   * The next message, or null at the end.
+   * The next message, or null at the end of the queue.
    *
-   * @throws IOException if reading fails, or if a message is too large, because it must not be
-   *     skipped
+   * @throws IOException if reading fails, or if a message exceeds {@code --max-msg-size}; skipping
+   *     that message would lose it
    */
   Message next() throws IOException {
     while (in != null || openNext()) {

@@ -105,7 +105,7 @@ final class NsqdFiles {
   private void add(String name, boolean isPaused, boolean isListed) {
     String[] parts = name.split(":", 2);
     for (String part : parts) {
-      if (!TopicName.isValid(part) || new TopicName(part).isEphemeral()) { // same for channel names
+      if (!TopicName.isValid(part) || new TopicName(part).isEphemeral()) { // channels: same rules
         warnings.accept(
             "not importing nsqd's queue " + name + ": its name is ephemeral or invalid");
         return;

@@ -54,9 +54,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Imports everything in nsqd's files that the {@link ImportLog} does not list yet. This single rule
- * covers the first start, an interrupted import, every later start, and a start after nsqd has run
- * again. The import uses only ordinary broker requests, so it works with every store (decision 84).
+ * Imports nsqd's topics, channels and messages, except those that the {@link ImportLog} lists as
+ * already imported. The same logic therefore handles the first start, an interrupted import, later
+ * starts, and a start after nsqd has run again. The import uses only ordinary broker requests, so
+ * it works with every store (decision 84).
  *
  * <pre>
  *   all topics:  create the topic and its channels ─► pause channels
@@ -69,8 +70,8 @@ public final class NsqdImport {
   private static final Logger LOG = LoggerFactory.getLogger(NsqdImport.class);
 
   /**
-   * The publisher of imported messages. Without one, the broker would treat them like dead letters
-   * and let them use the disk reserve.
+   * The publisher name of imported messages. The broker treats messages without a publisher as
+   * internal, like dead letters, and would let them fill the reserved disk space.
    */
   private static final PublishMetadata PUBLISHER = PublishMetadata.of("nsqd");
 
@@ -222,7 +223,7 @@ public final class NsqdImport {
   private void importPending() throws IOException {
     int topics = pending.size();
     LOG.info("Importing {} topics from nsqd's files in {}", topics, files.directory());
-    pending.forEach(this::create); // first: with a shared store, clients are already served
+    pending.forEach(this::create); // all up front, since clients may be publishing already
     long messages = 0;
     for (TopicName topic : List.copyOf(pending.keySet())) {
       messages += importTopic(topic, pending.get(topic));
@@ -297,7 +298,7 @@ public final class NsqdImport {
     }
     for (Queue queue : queues) {
       if (queue.channel().isEmpty()) {
-        if (hasNewPause(queue)) { // last: a paused nsqd topic's channels still deliver
+        if (hasNewPause(queue)) { // only now, so that the channels' imported messages still flow
           change(topic, new PauseTopic(queue.isPaused()));
         }
         messages += importQueue(queue);
@@ -344,8 +345,8 @@ public final class NsqdImport {
   }
 
   /**
-   * Publishes a batch with a deduplication key, in case a crash came after the batch was stored but
-   * before the import log recorded it.
+   * Publishes a batch with a deduplication key. If the node crashes after storing the batch but
+   * before recording it in the import log, the key keeps the next start from storing it again.
    */
   private Published publish(Queue queue, List<Message> batch) {
     Timestamps.Builder timestamps = new Timestamps.Builder();
@@ -353,14 +354,14 @@ public final class NsqdImport {
       timestamps.add(n, n + 1, Math.max(1, batch.get(n).timestampNanos()));
     }
     Message last = batch.get(batch.size() - 1);
-    String key = // the IDs of different nsqds can coincide
+    String key = // includes a timestamp, because different nsqds can use the same IDs
         queue.name() + " " + batch.get(0).mark() + last.mark() + last.timestampNanos();
     PublishMetadata forAll =
         PUBLISHER.once(DedupKey.of(key)).with(Headers.NONE.with(timestamps.build()));
     PublishMetadata metadata = queue.channel().map(forAll::to).orElse(forAll);
     List<byte[]> bodies = batch.stream().map(Message::body).toList();
     TopicName topic = queue.topic();
-    return await( // marked as admitted, so that no publish limit rejects it
+    return await( // isAdmitted=true exempts the import from the topic's publish limit
         topic,
         () ->
             broker.publishRest(

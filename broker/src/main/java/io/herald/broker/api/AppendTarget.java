@@ -7,8 +7,14 @@ package io.herald.broker.api;
 public enum AppendTarget {
   /** In the partition that receives the append. */
   DIRECT,
-  /** In its normal partition, unless the overflow partition already has its deduplication key. */
+  /**
+   * In the receiving partition, unless a message with the same deduplication key is already in the
+   * overflow partition.
+   */
   NORMAL,
-  /** In the overflow partition, unless its normal partition already has its deduplication key. */
+  /**
+   * In the overflow partition, unless a message with the same deduplication key is already in the
+   * regular partition for that key.
+   */
   OVERFLOW
 }

@@ -67,9 +67,10 @@ public final class ChannelProtocol {
   public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
 
   /**
-   * The current settings.
+   * Gives the channel its current topic and channel settings.
    *
-   * @param foreign the offsets that were imported from nsqd for other channels
+   * @param foreign the offsets of messages that were imported from other channels' nsqd queues, and
+   *     that this channel must not deliver
    */
   public record Configured(TopicSettings topic, ChannelSettings channel, OffsetRanges foreign)
       implements Command {
@@ -85,7 +86,8 @@ public final class ChannelProtocol {
   public record Move(ActorRef<Done> replyTo) implements Command {}
 
   /**
-   * Checks whether messages between this channel and a consumer on another node were lost.
+   * Checks whether any actor messages were lost between this channel and a consumer on another
+   * node.
    *
    * @param settlements number of {@link Settle} commands that the consumer has sent
    */
@@ -93,10 +95,12 @@ public final class ChannelProtocol {
       implements Command, NodeMessage {}
 
   /**
-   * The reply to {@link Check}. It arrives after everything that was sent to the consumer earlier.
+   * The reply to {@link Check}. It arrives after everything that the channel sent to the consumer
+   * earlier.
    *
-   * @param told number of messages sent to the consumer
-   * @param isComplete whether the consumer is known and all its settlements have arrived
+   * @param told number of actor messages that the channel has sent to the consumer; if fewer have
+   *     arrived, some were lost
+   * @param isComplete whether the channel knows the consumer and has received all its settlements
    */
   public record Checked(long told, boolean isComplete) implements NodeMessage {}
 

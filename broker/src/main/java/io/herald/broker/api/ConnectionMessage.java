@@ -41,7 +41,10 @@ public sealed interface ConnectionMessage {
      */
     record Appended(long token, long firstId, boolean isDuplicate) implements AppendReply {}
 
-    /** A batch of acknowledgments for another node, whose proxy forwards them individually. */
+    /**
+     * Several acknowledgments, sent to another node as one message. The proxy on that node forwards
+     * each to its publisher.
+     */
     record AllAppended(List<Appended> replies) implements AppendReply {
       @Override
       public long token() {
@@ -171,8 +174,8 @@ public sealed interface ConnectionMessage {
   }
 
   /**
-   * Confirms {@link Settlement#READY_ANSWERED}: the ready count is in effect. All earlier
-   * deliveries precede this message.
+   * The channel's confirmation that a ready count, sent as {@link Settlement#READY_ANSWERED}, is in
+   * effect. All deliveries under the previous ready count arrive before this message.
    *
    * @param inFlight the channel's count of this partition's messages in flight to the client
    * @param moreWaits whether messages are waiting because no consumer has capacity. If false,
@@ -194,7 +197,7 @@ public sealed interface ConnectionMessage {
   /** The result of an auth query; empty if no server returned a valid response. */
   record AuthAnswered(Optional<AuthGrant> grant) implements Message {}
 
-  /** The callers file has changed, so the client may have lost its rights. */
+  /** The {@code --auth-file} was reloaded, so the client's permissions must be checked again. */
   enum CallersReloaded implements Message {
     INSTANCE
   }

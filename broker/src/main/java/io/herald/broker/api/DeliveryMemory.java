@@ -6,8 +6,9 @@ import io.herald.protocol.name.TopicName;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The policy for {@link HeapBudget#DELIVERIES}. A channel counts a message until it is written to
- * the consumer's socket, and a connection counts its unsent bytes. Thread-safe.
+ * Limits deliveries as the memory budget {@link HeapBudget#DELIVERIES} fills up. A channel charges
+ * a message to this budget until it is written to the consumer's socket, and a connection charges
+ * its unsent bytes. Thread-safe.
  *
  * <pre>
  *   0 ─────────────────────── 3/4 ────────────────────────────── all ──────────────────
@@ -15,15 +16,15 @@ import java.util.concurrent.TimeUnit;
  *                              │ are delivered in small batches   │
  * </pre>
  *
- * <p>While messages are waiting, consumers that do not read are disconnected.
+ * <p>While messages are waiting for memory, consumers that do not read are disconnected.
  */
 public final class DeliveryMemory {
 
   private final long smallBytes = HeapBudget.DELIVERIES.bytesMax() / 4 * 3;
 
   /**
-   * How long a wait for memory counts as recent. Must exceed the retry interval of waiting
-   * channels.
+   * How long {@code isWanted} can stay true after a delivery had to wait for memory. Must exceed
+   * the interval at which waiting channels retry, so that it stays true between their retries.
    */
   private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(2);
 

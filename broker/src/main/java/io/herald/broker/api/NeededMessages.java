@@ -63,8 +63,9 @@ public record NeededMessages(
   }
 
   /**
-   * Estimates how many of the needed messages have already been read, assuming that the channels'
-   * parked (deferred) messages are mostly the same.
+   * Estimates the number of needed messages that channels have already read: the unfinished ones
+   * plus the parked (deferred) ones. Uses the largest parked count of any channel rather than the
+   * sum, because channels mostly park the same messages.
    */
   public long readCount() {
     return unfinished.offsetCount()

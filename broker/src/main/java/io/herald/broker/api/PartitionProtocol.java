@@ -81,8 +81,9 @@ public final class PartitionProtocol {
     }
 
     /**
-     * Whether the messages return from a dead-letter topic. They may exceed the size limit, because
-     * a full topic may itself be waiting for room in that dead-letter topic.
+     * Whether the messages are being redriven from a dead-letter topic. Such appends are exempt
+     * from the topic's size limit to avoid a deadlock: the topic may be full because it is waiting
+     * for room in that dead-letter topic.
      */
     public boolean isRedriven() {
       return metadata.audience().isPresent();
@@ -160,11 +161,15 @@ public final class PartitionProtocol {
   public record Ask(PartitionRequest request, long revision, ActorRef<PartitionReply> replyTo)
       implements Command, NodeMessage {}
 
-  /** Carries the state of the topic. The partition replies with {@link TopicProtocol.Converged}. */
+  /**
+   * Carries the topic's complete state, which the partition applies to itself and its channels. The
+   * partition replies with {@link TopicProtocol.Converged}.
+   */
   public record Converge(TopicState topic) implements Command, NodeMessage {}
 
   /**
-   * Purges all of the partition's data. Its parent sends this once the topic's state requires it.
+   * Purges all of the partition's data. The partition's parent actor sends this when the topic's
+   * state shows that the partition has been deleted.
    */
   public record Delete(ActorRef<Done> replyTo) implements Command {}
 

@@ -117,8 +117,8 @@ public final class TopicDirectory {
   private record Entry(OpenTopic topic, Runnable onUse) {}
 
   /**
-   * The topic, or null if it is not open. Marks the topic as in use, so that this node keeps its
-   * routes.
+   * The topic, or null if it is not open. Marks the topic as in use, so that this node does not
+   * discard its cached routes to the topic's partitions.
    */
   public OpenTopic find(TopicName name) {
     Entry entry = topics.get(name);
@@ -260,7 +260,10 @@ public final class TopicDirectory {
     /** Used in place of an index to mean any partition. */
     public static final int ANY = -1;
 
-    /** The partition for HTTP requests to ordered topics, which together count as one publisher. */
+    /**
+     * The partition for HTTP publishes to an ordered topic. All HTTP requests count as one
+     * publisher, so they share a partition.
+     */
     private static final int PARTITION_OF_REQUESTS = 0;
 
     private PartitionChoice() {}
@@ -316,7 +319,10 @@ public final class TopicDirectory {
       return isLow && topic.hasOverflow() && !hasDedupKey ? MessageId.OVERFLOW_PARTITION : index;
     }
 
-    /** Where the receiving partition stores a publish. */
+    /**
+     * Where a publish is stored: directly in the partition that receives it or, if it has a
+     * deduplication key and the topic has an overflow partition, according to its priority.
+     */
     public static AppendTarget target(TopicSpec topic, boolean hasDedupKey, boolean isLow) {
       if (!hasDedupKey || !topic.hasOverflow()) {
         return AppendTarget.DIRECT;
@@ -337,7 +343,7 @@ public final class TopicDirectory {
         return topic.partitionOf(options.partitionKey());
       }
       if (topic.partitions() == 1) {
-        return 0; // not ANY, or a connection's keyed messages could overtake its unkeyed ones
+        return 0; // with ANY, a connection's keyed messages could overtake its unkeyed ones
       }
       return options.once().map(key -> key.partition(topic.partitions())).orElse(ANY);
     }

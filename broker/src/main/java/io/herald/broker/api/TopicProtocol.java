@@ -62,9 +62,10 @@ public final class TopicProtocol {
    * A partition reports which revision of the topic's state it has applied. A deleted partition
    * reports only after its data has been purged.
    *
-   * @param absent the paused ephemeral channels that the state lists but the partition does not
-   *     have, plus the durable channels that the partition agrees to mark as unused (or to delete,
-   *     if the state has already marked them)
+   * @param absent the channels that this partition does not need. These are the paused ephemeral
+   *     channels that the topic lists but the partition does not have, and the durable channels
+   *     that the partition agrees to mark as unused (or to delete, if the topic has already marked
+   *     them)
    */
   public record Converged(int partition, long incarnation, long revision, Set<ChannelName> absent)
       implements Command, NodeMessage {}
@@ -123,7 +124,7 @@ public final class TopicProtocol {
     INSTANCE
   }
 
-  /** Makes a gateway resolve its missing routes. */
+  /** Tells a gateway that a client needs its topic, so that it looks up any missing routes. */
   public enum Demand implements Command {
     /** A publish or request is waiting. */
     WAITING,
@@ -171,7 +172,10 @@ public final class TopicProtocol {
   /** The reply to {@link Describe}. */
   public sealed interface Description extends NodeMessage {}
 
-  /** The state of the topic. If the topic is not live, the partition is being deleted with it. */
+  /**
+   * The state of the topic. If the state shows that the topic is being deleted, the partition that
+   * asked is being deleted too.
+   */
   public record Described(TopicState topic) implements Description {}
 
   /** The topic does not exist, or the partition has been removed. */

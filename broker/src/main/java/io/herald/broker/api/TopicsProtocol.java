@@ -56,9 +56,9 @@ public final class TopicsProtocol {
    * Subscribes a connection; creates the topic and channel if necessary.
    *
    * @param partition the only partition to consume, or {@link ClientCommand#NO_PARTITION} for all
-   * @param reserve reserves the consumer's memory for a number of partitions, which the sender
-   *     cannot know while the topic is opening or growing; false rejects the subscription. Must be
-   *     thread-safe
+   * @param reserve called with the number of partitions to reserve the consumer's memory; returns
+   *     false to reject the subscription. It is a callback because the sender cannot know that
+   *     number while the topic is opening or growing. Must be thread-safe
    */
   public record Subscribe(
       TopicName topic,
@@ -140,7 +140,7 @@ public final class TopicsProtocol {
   /** Stops this node's use of all topics, and rejects all callers from now on. */
   public record Drain(ActorRef<Done> replyTo) implements Command {}
 
-  /** A gateway's report, which is ignored if that gateway has been released. */
+  /** A report from a topic's gateway. It is ignored if that gateway has since been told to stop. */
   public record FromGateway(TopicName topic, ActorRef<TopicProtocol.Command> gateway, Report report)
       implements Command {}
 

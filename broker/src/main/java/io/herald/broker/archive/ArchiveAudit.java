@@ -9,13 +9,13 @@ import java.util.Set;
  * The result of comparing a partition's manifest with the archive.
  *
  * @param objects the number of objects that the manifest refers to
- * @param read how many of them were downloaded and found intact. For the other good objects, only
- *     the size in the listing was checked
+ * @param read the number of objects that were downloaded and found intact. For the other good
+ *     objects, only the size in the archive's listing was checked
  * @param bad the objects that a read has just shown to be missing or corrupt
  * @param unchecked the number of objects that are probably bad, but were not read in time
  * @param listed the sizes of the objects in the archive, by key
- * @param archiveIds the IDs of the archives that the objects found were originally uploaded to; see
- *     {@link io.herald.persistence.partition.ArchivedCopy#archiveId}
+ * @param archiveIds for the objects that were found, the IDs of the archives that they were
+ *     originally uploaded to; see {@link io.herald.persistence.partition.ArchivedCopy#archiveId}
  * @param error why the comparison is incomplete; empty if the archive has answered every request
  */
 public record ArchiveAudit(
@@ -37,9 +37,10 @@ public record ArchiveAudit(
   public record BadObject(Segment segment, String reason, boolean isMissing, boolean isLocal) {}
 
   /**
-   * Whether the archive with this ID is the one that a segment was uploaded to, or a copy of it.
-   * The ID may have been lost or never recorded, so finding any other object that was uploaded to
-   * the same archive also counts as proof.
+   * Whether the audited archive, whose ID is {@code archiveId}, is the archive that the segment was
+   * uploaded to, or a copy of it. An archive's ID may have been lost or never recorded, so it is
+   * also enough that the audit found another object that was uploaded to the same archive as the
+   * segment.
    */
   public boolean isFrom(int archiveId, Segment segment) {
     int origin = segment.archived().archiveId();

@@ -107,7 +107,8 @@ final class ArchiveMonitor {
     exchangeProofs();
     Collection<Endpoint> replicas = peers.replicasOf(persistenceId);
     List<Peer> up = replicas.stream().map(others::get).filter(Objects::nonNull).toList();
-    // Require a quorum: after this node was paused, all other nodes appear to be down.
+    // Require a quorum of live replicas. After this node's process was paused, all other nodes
+    // appear to be down, and the check would otherwise pass without any of them.
     boolean isQuorum = 2 * (up.size() + 1) > replicas.size();
     return isQuorum && up.stream().allMatch(peer -> peer.isVerified);
   }

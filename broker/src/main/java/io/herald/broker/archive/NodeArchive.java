@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  * Thread-safe.
  */
 public final class NodeArchive {
-  /** How long a request waits for archived data that it can do without. */
+  /** How long a request waits for optional data from the archive before continuing without it. */
   public static final Duration OPTIONAL_WAIT = Duration.ofSeconds(5);
 
   /** How long a request waits for required data while the archive is not responding. */
@@ -62,7 +62,7 @@ public final class NodeArchive {
   private static final int CONCURRENT_DELETES = 4;
   private static final int SUSPECTS_MAX = 1000;
 
-  /** During an outage, further reads fail at once when a read has been waiting this long. */
+  /** During an outage, new reads fail immediately if an earlier read has been waiting this long. */
   private static final long HANGING_NANOS = Duration.ofSeconds(1).toNanos();
 
   /** After the archive has failed to verify an object, evictions pause for this long. */
@@ -153,7 +153,10 @@ public final class NodeArchive {
     return objects != null;
   }
 
-  /** The owner of the objects that this node uploads and may delete. It can change at any time. */
+  /**
+   * The owner ID (the key prefix) under which this node uploads and deletes archive objects. It can
+   * change at any time.
+   */
   public long owner() {
     return owner.getAsLong();
   }
@@ -268,7 +271,7 @@ public final class NodeArchive {
             checks.succeeded();
             return;
           }
-          monitor.suspect(); // a missing object may mean a different archive
+          monitor.suspect(); // the archive may have been replaced, so probe it early
           if (isLost(failure)) {
             stats.failed(Operation.CHECK);
           } else {
@@ -350,8 +353,8 @@ public final class NodeArchive {
   }
 
   /**
-   * The archive's ID. Fails unless the latest probe could both write and read, so that unusable
-   * objects never pile up.
+   * The archive's ID. Fails unless the latest probe could both write to and read from the archive,
+   * so that the node does not keep uploading objects that it cannot read back.
    */
   private CompletionStage<Integer> writableId() {
     return monitor.probed().thenCompose(access -> idIf(access.canUpload(), access));
@@ -393,7 +396,10 @@ public final class NodeArchive {
     return copied;
   }
 
-  /** Writes an object. Chooses its key only after the first probe, which may change the owner. */
+  /**
+   * Writes an object. Waits for the first probe of the archive before building the object's key,
+   * because the key contains the owner ID, which that probe may change.
+   */
   private CompletionStage<ArchivedCopy> write(
       PartitionId id, Segment segment, long attempt, Function<String, CompletionStage<Long>> put) {
     return writableId()
@@ -479,7 +485,7 @@ public final class NodeArchive {
             Throwable.class,
             failure -> {
               ArchiveException reason = classify(failure);
-              if (current.get() != null) { // otherwise retention has deleted the object
+              if (current.get() != null) { // if the segment was deleted, a failure is expected
                 readFailed(persistenceId, segment, reason);
               }
               return reason;
@@ -531,8 +537,9 @@ public final class NodeArchive {
   }
 
   /**
-   * Records the outcome of a listing. A success ends an outage only if a listing detected that
-   * outage, because deletions may still be denied.
+   * Records the outcome of listing objects. Listings and deletions share one health status. A
+   * successful listing clears only an outage that a failed listing caused, because the archive may
+   * allow listings but still deny deletions.
    */
   private void listed(Throwable failure) {
     if (failure == null) {
@@ -542,7 +549,7 @@ public final class NodeArchive {
     }
   }
 
-  /** Whether a key names an object that Herald wrote under this node's current owner. */
+  /** Whether a key names an object that Herald wrote under this node's current owner ID. */
   public boolean isOwn(PartitionId id, String key) {
     return key.startsWith(ObjectKeys.prefix(owner(), id)) && ObjectKeys.baseOffset(key) >= 0;
   }

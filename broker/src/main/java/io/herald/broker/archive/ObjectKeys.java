@@ -25,7 +25,8 @@ public final class ObjectKeys {
   private ObjectKeys() {}
 
   /**
-   * The owner of a store's objects. It changes with each restore or copy of the store.
+   * The owner ID, with which the keys of all of a store's archive objects start. It changes
+   * whenever the store is restored or copied.
    *
    * @param storeId identifies an independent node's data directory, or a replicated cluster
    * @param restoredMillis when the store was last restored or copied, in epoch milliseconds; 0 =

@@ -54,7 +54,7 @@ public final class Tombstones {
         .collect(groupingBy(PartitionId::topic, mapping(PartitionId::incarnation, toSet())));
   }
 
-  /** Deletes all of this owner's objects for a partition that has a tombstone. */
+  /** Deletes all objects that were archived under this node's owner ID for a deleted partition. */
   public static CompletionStage<Done> deleteObjects(NodeArchive archive, PartitionId id) {
     if (!archive.isConfigured()) {
       return CompletableFuture.completedStage(Done.getInstance());
@@ -81,7 +81,7 @@ public final class Tombstones {
     for (String each : persistenceIds) {
       PartitionId id = PartitionId.isTombstone(each) ? PartitionId.of(each) : null;
       if (id != null && all.contains(id.manifestPersistenceId())) {
-        String manifest = id.manifestPersistenceId(); // its purge restarts the sweep count
+        String manifest = id.manifestPersistenceId();
         swept =
             swept
                 .thenRun(() -> now.add(manifest))

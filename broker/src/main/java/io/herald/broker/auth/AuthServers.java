@@ -187,7 +187,7 @@ public final class AuthServers implements AutoCloseable {
     }
   }
 
-  /** Parses one response at a time, because its regexes can use 60 MB. */
+  /** Synchronized to limit heap usage: the compiled regexes of one response can use 60 MB. */
   private synchronized AuthGrant parse(byte[] answer) throws AuthFailure {
     return AuthGrant.parse(answer);
   }

@@ -109,7 +109,7 @@ public final class Authenticator implements AutoCloseable {
     return file.isPresent() || servers.isPresent();
   }
 
-  /** Whether NSQ clients must send AUTH; not if a certificate is their only credential. */
+  /** Whether NSQ clients must send AUTH. They need not if a certificate is the only credential. */
   public boolean needsSecret() {
     return auth() == Auth.TOKEN || servers.isPresent();
   }

@@ -22,7 +22,7 @@ public final class CallerFile {
   private final Path path;
   private final AuthSettings.Auth auth;
 
-  /** The content last checked; null if the file could not be read. */
+  /** The file content of the last attempt to load the callers; null if the file was unreadable. */
   private byte[] tried;
 
   private byte[] seen;

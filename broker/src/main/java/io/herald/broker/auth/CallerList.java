@@ -40,7 +40,8 @@ public final class CallerList {
 
   public Optional<Caller> ofToken(String token) {
     byte[] hash = BearerToken.hash(token);
-    // the lookup time depends only on the hash, which callers cannot choose
+    // Safe from timing attacks: the lookup time depends only on the token's hash, which a
+    // client cannot choose.
     TokenHolder holder = byHash.get(start(hash));
     return holder != null && MessageDigest.isEqual(holder.hash, hash)
         ? Optional.of(holder.caller)

@@ -92,7 +92,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   public record DiskLow(int round, DiskPressure pressure, ActorRef<Command> replyTo)
       implements PartitionProtocol.Command {}
 
-  /** Tells a partition that had no space to write that everything possible has been deleted. */
+  /** Tells a partition that had no disk space to write that the attempt to free space is over. */
   public enum DiskChecked implements PartitionProtocol.Command {
     INSTANCE
   }
@@ -139,8 +139,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private static final Duration PAUSE = Duration.ofMillis(250);
 
   /**
-   * Delay between rounds while compression or uploads are running. Also limits how often writes can
-   * trigger a round that frees nothing.
+   * Delay between rounds of freeing space while compression or uploads are running. It is also the
+   * minimum time before writes can trigger another round after a round that freed nothing.
    */
   private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
 
@@ -162,16 +162,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private final Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> waiting =
       new HashMap<>();
   private final Queue<Candidate> candidates = new PriorityQueue<>(LOWEST_PRESSURE_FIRST);
-  private final Set<Attempt> fruitless = new HashSet<>(); // since the keeper was last idle
+  private final Set<Attempt> fruitless = new HashSet<>(); // attempts that freed no space
   private Step step = Step.LOW; // the step of the current round
   private Phase phase = Phase.IDLE;
   private int round;
   private int missingAnswers;
-  private boolean hasFreed; // in this round
+  private boolean hasFreed; // whether this round has freed any space
   private int fruitlessRounds;
   private boolean isUploading;
   private boolean isSealing;
-  private boolean isDelayOver; // stays set until the reserve is free again
+  private boolean isDelayOver; // DELAY_MAX has passed; reset once there is enough space
   private boolean isFailedOver;
   private boolean isMoveLate;
   private final LogLimit deletionLines = new LogLimit(LOG_INTERVAL);
@@ -252,13 +252,13 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void look() {
     reserve.prepareIfLow();
-    // Read before the free space, so that space freed by a compression that ends between
-    // the two reads is not missed.
+    // Check for compression before reading the free space. In the opposite order, a compression
+    // that ended between the two reads would go unnoticed, along with the space it freed.
     boolean isCompressing = reserve.isCompressing();
     boolean isDone = reserve.low().isEmpty();
     if (isDone || reserve.isAmple()) {
       isDelayOver = false;
-      finish(); // publishes do not wait for deletions that only benefit an optional replica
+      finish(); // resume publishes, even if a replica that they do not need is still low
     }
     if (isDone) {
       return;
@@ -281,7 +281,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
             .toList());
   }
 
-  /** The first of these disks that has a replica of a partition. */
+  /** The first of these disks that stores a replica of the partition {@code key}. */
   private Optional<Level> firstWith(TopicOrPartition key, List<Level> disks) {
     return disks.stream().filter(each -> reserve.stores(each.node(), key)).findFirst();
   }
@@ -307,7 +307,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (!timers.isTimerActive(DelayOver.INSTANCE)) {
       timers.startSingleTimer(DelayOver.INSTANCE, DELAY_MAX);
     }
-    fruitless.clear(); // other segments may be evictable afterwards
+    fruitless.clear(); // after the wait, retry partitions that could free nothing
     pause(SHORT_PAUSE);
   }
 
@@ -317,8 +317,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   /**
-   * Ends the attempt while space is still low, and pauses briefly so that not every write starts
-   * another round.
+   * Stops freeing space although space is still low, and starts a short cooldown so that not every
+   * write triggers another round of requests to the partitions.
    */
   private void rest() {
     timers.startSingleTimer(Rested.INSTANCE, SHORT_PAUSE);
@@ -386,8 +386,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   /**
-   * Discards candidates until the first in the queue is worth trying, and returns the disk on which
-   * it would free space.
+   * Discards candidate partitions until the first one in the queue could free space on a disk that
+   * needs it, and returns that disk.
    */
   private Optional<Level> nextDisk() {
     List<Level> low = reserve.low();
@@ -405,8 +405,8 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   /**
-   * Finds the lowest pressure within a step that would restore a disk's reserve, and sends it to
-   * the affected partitions.
+   * Selects the oldest segments that the step {@code next} must reclaim to restore the disk's
+   * reserve, and tells their partitions to reclaim them.
    */
   private void raisePressure(Step next, Level disk) {
     Set<ActorRef<PartitionProtocol.Command>> affected = new HashSet<>();
@@ -425,7 +425,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       }
     } while (left > 0 && !candidates.isEmpty() && candidates.element().space().step() == next);
     candidates.addAll(elsewhere);
-    affected.forEach(each -> fruitless.add(new Attempt(each, next))); // until it frees space
+    affected.forEach(each -> fruitless.add(new Attempt(each, next))); // undone if space is freed
     if (next != Step.EVICT && next != Step.SEAL) {
       logDeletion(disk);
     }
@@ -449,7 +449,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void finish() {
     boolean isExhausted = reserve.isExhausted();
-    // Topics that have failed over return only when the whole reserve is free.
+    // After a failover, the disk counts as full until its whole reserve is free again.
     boolean isFull = isExhausted || (isFailedOver && reserve.isLow());
     isFailedOver = reserve.others().failOverIf(isFull, reserve.own().reserveBytes());
     boolean isMoving = isFailedOver && !partitions.get().isEmpty();
@@ -462,7 +462,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     decide(isFull, isExhausted && (!isFailedOver || isMoveLate));
     if (isMoving && !isMoveLate) {
       endDelay();
-      phase = Phase.IDLE; // partitions keep waiting, and pass their publishes to the next leader
+      phase = Phase.IDLE; // keep publishes waiting; partitions pass them to the next leader
     } else {
       release();
     }

@@ -26,14 +26,14 @@ public record DiskPressure(Step step, long untilMillis, long missingBytes) {
     COMPACT,
     /** The disk is full: open segments are sealed, to be compressed, uploaded or compacted. */
     SEAL,
-    /** The disk is still full: any finished messages are removed, with all history before them. */
+    /** The disk is still full: all finished messages are removed, including older history. */
     LAST_RESORT
   }
 
   /**
-   * Space that a partition's plan would free at this pressure.
+   * Disk space that a partition could free if the pressure were raised to {@code step}.
    *
-   * @param writtenMillis the lowest {@link DiskPressure#untilMillis} that frees it
+   * @param writtenMillis the lowest {@link DiskPressure#untilMillis} at which this space is freed
    * @param diskBytes {@link Long#MAX_VALUE} for a compaction, whose result is not known in advance
    */
   public record Reclaimable(Step step, long writtenMillis, long diskBytes) {}

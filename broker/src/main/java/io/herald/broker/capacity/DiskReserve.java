@@ -66,10 +66,10 @@ public final class DiskReserve {
 
   private volatile ActorRef<DiskKeeper.Command> keeper;
   private volatile BooleanSupplier idleSpace = () -> false;
-  private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // by node
+  private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // last low, by node
   private volatile boolean delaysWrites;
   private volatile String trouble;
-  private volatile Map<String, String> refusals = Map.of(); // by node, local node first
+  private volatile Map<String, String> refusals = Map.of(); // errors by node, local node first
 
   /**
    * Creates the reserve for a disk.
@@ -119,7 +119,7 @@ public final class DiskReserve {
 
   /**
    * Whether one of a partition's disks has recently been low on space. If so, the partition must
-   * run if it can free any.
+   * not stay passivated while it could free space.
    */
   public boolean wasLowRecently(TopicOrPartition key) {
     return recentlyLow().anyMatch(node -> stores(node, key));
@@ -140,7 +140,9 @@ public final class DiskReserve {
     return node.isEmpty() || others.needs(node, key);
   }
 
-  /** The disks that the writes of any partition must reach, starting with this node's. */
+  /**
+   * The disks that at least one partition needs in order to commit writes; this node's is first.
+   */
   private List<Level> needed() {
     return Stream.concat(Stream.of(own()), others.needed().stream()).toList();
   }
@@ -184,9 +186,9 @@ public final class DiskReserve {
     List<Level> disks = needed();
     long aboveReserve = disks.get(0).freeBytes() - reserve - bytes;
     long spare = Math.min(aboveReserve, tightest(disks.stream()).writableBytes() - bytes);
-    // Allow only a fraction of the spare space, because other writers share the disk and
-    // recent writes may still be in the page cache. All partitions share the allowance,
-    // so every disk must have the space.
+    // Measure the free space again after an eighth of the spare space has been written,
+    // because other writers share the disk and recent writes may still be in the page cache.
+    // All partitions share this allowance, so it is based on the fullest disk.
     allowance.set(Math.max(0, spare / 8));
     if (tightest(neededBy(key, disks)).writableBytes() < bytes) {
       return Room.NONE;
@@ -195,8 +197,8 @@ public final class DiskReserve {
   }
 
   /**
-   * Whether an append is internal, so that a consumer's progress depends on it, and a batch of this
-   * size that starts with the append fits on the disks, using the reserve if necessary.
+   * Whether an append may be written into the disk reserve. It must be an internal append, such as
+   * a dead letter, on which a consumer's progress depends, and its batch of {@code bytes} must fit.
    */
   public boolean hasRoomForProgress(
       TopicOrPartition key, PartitionProtocol.Append append, long bytes) {
@@ -225,8 +227,8 @@ public final class DiskReserve {
 
   /** Whether compression may soon free space on a disk that is low. */
   boolean isCompressing() {
-    // Publishes do not wait for an optional replica, so once its disk is full, its
-    // compression is no longer worth waiting for.
+    // Ignore compression on a full replica that writes do not need to reach. Publishes
+    // continue without that replica, so they should not be delayed for it.
     Stream<Level> withRoom = others.all().stream().filter(other -> !other.isExhausted());
     return (isLow() && disk.compression().isPending())
         || Stream.concat(others.needed().stream(), withRoom)

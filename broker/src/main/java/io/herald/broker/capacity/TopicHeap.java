@@ -44,25 +44,25 @@ public final class TopicHeap {
   static final long CHANNEL_BYTES = 18 << 10;
 
   /**
-   * The interval between recounts grows by one step for each 5,000 topics, because a recount takes
-   * longer with more topics.
+   * The interval between recounts of the topics' heap usage grows by its base value for each 5,000
+   * topics, because a recount takes longer with more topics.
    */
   private static final int TOPICS_PER_RECOUNT = 5_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(TopicHeap.class);
 
   /**
-   * Minimum time between recounts. Each takes a millisecond or two, and rejected clients keep
-   * retrying.
+   * Minimum time between recounts of the topics' heap usage. A recount takes a millisecond or two,
+   * and clients that keep retrying a rejected request would otherwise trigger one each time.
    */
   private static final long RECOUNT_NANOS = 100_000_000;
 
-  /** The maximum age of the count on which a grant is based. */
+  /** Before heap is reserved, the usage is recounted if the last count is older than this. */
   private static final long COUNT_AGE_NANOS_MAX = Duration.ofSeconds(1).toNanos();
 
   /**
-   * Lifetime of a grant. By the time it expires, the topic or channel either appears in this node's
-   * statistics or runs on other nodes.
+   * How long heap stays reserved for a new topic or channel. By then, the topic or channel either
+   * is counted through this node's statistics or runs on other nodes.
    */
   private static final long GRANT_NANOS = Duration.ofSeconds(10).toNanos();
 
@@ -75,7 +75,7 @@ public final class TopicHeap {
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
 
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
-  private Map<TopicName, Long> loading = new HashMap<>(); // the stored size, in bytes
+  private Map<TopicName, Long> loading = new HashMap<>(); // bytes for topics still loading
   private OptionalLong countedAt = OptionalLong.empty();
 
   /**
@@ -233,19 +233,25 @@ public final class TopicHeap {
     }
   }
 
-  /** Releases a topic that was deleted or could not be created, once its counters are removed. */
+  /**
+   * Releases the heap charged for a topic that was deleted or could not be created. Call it after
+   * removing the topic from the statistics.
+   */
   public synchronized void release(TopicName topic) {
     grants.remove(topic);
     loading.remove(topic);
     count(topic);
   }
 
-  /** Releases a channel that was deleted or could not be created, once its counters are removed. */
+  /**
+   * Releases the heap charged for a channel that was deleted or could not be created. Call it after
+   * removing the channel from the statistics.
+   */
   public synchronized void release(TopicName topic, ChannelName channel) {
     if (grants.containsKey(topic)) {
       grants.get(topic).remove(Optional.of(channel));
     }
-    loading.remove(topic); // the topic has started, and its stored size is outdated
+    loading.remove(topic); // the estimate from startup still includes the channel
     count(topic);
   }
 

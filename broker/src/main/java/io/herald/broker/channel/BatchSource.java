@@ -63,10 +63,10 @@ final class BatchSource {
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
   private long heldBytes; // total size of the batches
-  private long countedBytes; // see HeapBudget.recount
+  private long countedBytes; // bytes currently charged to the budget
   private long readableTo;
   private boolean isAsking;
-  private long request; // replies to an older request are ignored
+  private long request; // number of the latest read request; older replies are ignored
   private HistoryReader.Reading reading;
 
   /**
@@ -77,7 +77,7 @@ final class BatchSource {
   private boolean isLastReadEmpty;
   private boolean isFromArchive;
   private boolean isLate; // the last read has failed, or is taking too long
-  private boolean awaitsAge; // waiting for a batch to check its age; may take several reads
+  private boolean awaitsAge; // reading until a batch arrives, to check it for expiry
   private long pulls;
 
   BatchSource(
@@ -121,7 +121,7 @@ final class BatchSource {
     return makeReadable(readable.offset(), foreignCount);
   }
 
-  /** Updates the counts after the ledger was asked to cancel or drop these messages. */
+  /** Stops counting these messages as deferred if they were canceled before they were read. */
   void cancelled(List<Long> offsets) {
     SortedSet<Long> unread = new TreeSet<>(offsets);
     unread.retainAll(ledger.cancelledUnread());
@@ -284,8 +284,8 @@ final class BatchSource {
   }
 
   /**
-   * Charges the batches left over from a round to the heap budget. Shortens them if the budget is
-   * low, and drops them if it is exceeded.
+   * Charges the buffered batches to the heap budget. If the budget is low, keeps only the start of
+   * a large first batch. If the budget is exceeded, drops all batches; they are read again later.
    */
   private void countHeld() {
     countedBytes = budget.recountChannel(countedBytes, heldBytes);
@@ -328,7 +328,7 @@ final class BatchSource {
       MessageBatch batch = batches.peek();
       if (batch.endOffset() <= ledger.readOffset()) {
         heldBytes -= batch.heapBytes();
-        batches.remove(); // removed immediately, so that the next new batch can stay in memory
+        batches.remove(); // a newly appended batch is buffered only if the queue is empty
       } else if (!hasUnread()) {
         return null;
       } else if (batch.baseOffset() > ledger.readOffset()) {
@@ -378,7 +378,7 @@ final class BatchSource {
     awaitsAge = (awaitsAge || isAgeWanted) && batches.isEmpty();
     boolean isNeeded =
         batches.isEmpty()
-            ? ledger.wantsUnread() || awaitsAge || isLate // a failed read is retried without RDY
+            ? ledger.wantsUnread() || awaitsAge || isLate // retry a failed read even without RDY
             : reading != null && batches.size() == 1 && !isBudgetLow(heldBytes);
     if (isAsking || !hasUnread() || !isNeeded) {
       return;

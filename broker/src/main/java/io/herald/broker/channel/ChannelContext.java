@@ -25,9 +25,9 @@ import org.slf4j.Logger;
  * The context shared by all components of a {@link Channel}. The components and their callbacks run
  * in the channel's actor.
  *
- * @param ownership ownership of the partition; writes are valid only while it is held
+ * @param ownership this node's leadership of the partition; writes are valid only while it lasts
  * @param history reads messages that are no longer in the partition's cache
- * @param pending the number of continuations that have yet to run
+ * @param pending the number of asynchronous callbacks that have yet to run
  */
 record ChannelContext(
     ActorContext<ChannelProtocol.Command> actor,

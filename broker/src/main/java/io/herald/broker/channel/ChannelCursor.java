@@ -55,7 +55,10 @@ final class ChannelCursor {
    */
   private static final int WRITE_RANGES_MAX = 50_000;
 
-  /** If progress cannot be stored for this long, the partition may be about to move. */
+  /**
+   * Delivery pauses if progress cannot be stored for this long, because the partition may be about
+   * to fail over.
+   */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   static final String NOT_OWNER = "this node may no longer own the partition; try again";
@@ -134,11 +137,11 @@ final class ChannelCursor {
   private void recovered() {
     CursorState state = kept.state();
     unstored = state == unstored ? unstored : null;
-    if (start.replayedTo() > state.replayedTo()) { // not in the manifest, so store it here
+    if (start.replayedTo() > state.replayedTo()) { // a new replay; persist its end in the cursor
       open(start);
     } else if (state.readTo() > tail) {
-      // A power failure lost messages that this cursor had already read. New messages reuse their
-      // offsets.
+      // A power failure lost messages that this cursor had already read. Rewind the cursor, or it
+      // would skip the new messages that reuse those offsets.
       context
           .getLog()
           .warn(
@@ -162,8 +165,8 @@ final class ChannelCursor {
   }
 
   /**
-   * Creates the cursor's log if it does not exist yet. If this were left until consumers drain the
-   * backlog, the disk might be too full by then.
+   * Creates the cursor's log in the store if it does not exist yet. This is done as soon as a
+   * backlog forms, because the disk might be too full by the time consumers start to drain it.
    */
   void prepareForBacklog() {
     if (unstored != null && kept != null && ownership.isValid()) {
@@ -222,7 +225,10 @@ final class ChannelCursor {
     }
   }
 
-  /** Queues all parts at once, so that no other event, such as a seek, is stored between them. */
+  /**
+   * Stores a cursor delta, split into several writes if it is large. All writes are queued at once,
+   * so that no other event, such as a seek, is stored between them.
+   */
   private void persist(CursorAdvanced delta, Runnable onPersisted, Runnable onFailed) {
     List<CursorAdvanced> parts = delta.split(WRITE_RANGES_MAX);
     int last = parts.size() - 1;

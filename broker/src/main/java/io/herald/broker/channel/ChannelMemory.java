@@ -34,8 +34,8 @@ final class ChannelMemory {
   private static final int IDLE_MESSAGES = 64;
 
   /**
-   * Ordered channels stop reading ahead at this budget usage, just below the point at which memory
-   * pressure starts to limit all channels.
+   * Ordered channels stop reading ahead when this many bytes of the channel memory budget are in
+   * use. That is just below the point at which memory pressure starts to limit all channels.
    */
   private final long readAheadBytes = HeapBudget.CHANNELS.bytesMax() / 32 * 15;
 
@@ -63,8 +63,8 @@ final class ChannelMemory {
   }
 
   /**
-   * A message that waits for its key is tracked as just an offset, so about this many of them use
-   * the memory of one fully tracked message.
+   * In an ordered channel, a message that waits behind another with the same key is tracked as just
+   * an offset. About this many such messages use the memory of one fully tracked message.
    */
   private static final int OFFSETS_PER_MESSAGE = 16;
 
@@ -205,8 +205,8 @@ final class ChannelMemory {
   }
 
   /**
-   * Describes what a topic uses its memory for. Memory not charged by its channels is charged by
-   * {@link TimelineRecorder}.
+   * Describes what a topic uses its channel memory budget for. Whatever its channels have not
+   * charged is attributed to the trace events of {@link TimelineRecorder}.
    */
   private static String advice(HeapBudget topic) {
     List<ChannelMemory> channels =

@@ -165,7 +165,7 @@ final class ChannelOrder {
     private int size = 1;
     private boolean isDone;
     private LongStream.Builder expired = LongStream.builder();
-    private long bornMillis = Long.MAX_VALUE; // publish or due time of the oldest unexpired one
+    private long bornMillis = Long.MAX_VALUE; // earliest publish or due time of unexpired messages
 
     long[] next(long now) {
       long[] offsets = order.stalled(from, size);
@@ -187,7 +187,8 @@ final class ChannelOrder {
         expired.add(offset);
       } else {
         bornMillis = Math.min(bornMillis, born);
-        // A deferred message can be younger than the ones that follow it.
+        // Stop at the first unexpired publish time. Due times cannot end the scan, because a
+        // deferred message's TTL can start later than that of the messages after it.
         isDone |= !order.isExpired(batch.publishedMillis(), now);
       }
     }
@@ -199,7 +200,7 @@ final class ChannelOrder {
 
     @Override
     public void unreadable(long offset) {
-      // Its age is unknown, but later messages may have expired.
+      // Skip the message: its age is unknown, and later messages must still be checked for expiry.
 
     }
 

@@ -8,8 +8,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The distinct filters of a channel's consumers, numbered for the ledger. Different sample rates
- * count as different filters, so all consumers with the same number accept the same messages.
+ * Assigns a number to each distinct filter of a channel's consumers; the ledger refers to filters
+ * by these numbers. Different sample rates count as different filters, so all consumers with the
+ * same number accept the same messages.
  */
 final class ConsumerFilters {
   /**

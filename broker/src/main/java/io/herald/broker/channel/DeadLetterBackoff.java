@@ -7,17 +7,17 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Decides when to retry a failed write of dead letters, and when to stop retrying. Space in a full
- * dead-letter topic or disk may be freed only if the source channel advances, so that channel's
- * messages must not wait for the space indefinitely.
+ * Decides when to retry a failed write of dead letters, and when to stop retrying. Retrying forever
+ * could deadlock, because a full dead-letter topic or disk may regain space only when the source
+ * channel makes progress.
  */
 final class DeadLetterBackoff {
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
 
   /**
-   * How long writes may be rejected before the messages return to their channel. Longer than a
-   * failover, which can also cause rejections.
+   * How long writes of dead letters may be rejected before the messages are returned to their
+   * channel for redelivery. Longer than a failover, which can also cause rejections.
    */
   private static final Duration REJECTED_MAX = Duration.ofSeconds(15);
 

@@ -64,7 +64,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private boolean isPublishing;
   private boolean isStopped;
   private boolean hasLoggedCycle;
-  private boolean hasLoggedReturn; // since the last successful round
+  private boolean hasLoggedReturn; // reset by each successful publish of dead letters
 
   private final List<byte[]> letters = new ArrayList<>();
   private Headers.Builder headers = new Headers.Builder(); // copied from the messages
@@ -92,7 +92,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
         DeadLetterTopic.of(spec.partition().topic(), spec.name(), settings.deadLetterTopic());
   }
 
-  /** Prevents further rounds, because the channel is stopping. */
+  /** Stops publishing further dead letters, because the channel is stopping. */
   void stop() {
     isStopped = true;
   }
@@ -123,7 +123,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     }
   }
 
-  /** Starts a round, unless one is in progress or has just failed. */
+  /** Starts publishing the next dead letters, unless a publish is in progress or backing off. */
   void publishNext() {
     if (isStopped || isPublishing || fetch.isBusy()) {
       return;
@@ -171,8 +171,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   }
 
   /**
-   * Reserves memory for a round of this size. Dead letters are a third larger than the original
-   * messages.
+   * Reserves memory for dead-lettering messages of this total size. Dead letters are a third larger
+   * than the original messages.
    */
   private boolean reserve(long roundBytes) {
     if (!isLowOnMemory && roundBytes > ClientMemory.SMALL_BYTES) {
@@ -189,7 +189,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     return ClientMemory.ofThisProcess().of(context.spec().partition().topic());
   }
 
-  /** Releases the memory of the current round; also called when the channel has stopped. */
+  /**
+   * Releases the memory for the dead letters being published; also called when the channel stops.
+   */
   void release() {
     fetch.closeStream();
     memory().publishes().release(reservedBytes);
@@ -312,7 +314,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     }
     for (int n = offsets.size() - 1; n >= 0; n--) {
       deadLetters.putBack(
-          offsets.get(n)); // each goes to the head of the queue, so this restores their order
+          offsets.get(n)); // putBack prepends, so the reverse loop preserves the order
     }
     if (backoff.failed(failure)) {
       returnToChannel(to, BrokerException.unwrap(failure).getMessage());
@@ -328,8 +330,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   }
 
   /**
-   * Returns the pending dead letters to the channel for redelivery. Messages that fail again wait
-   * for the next round, which limits the rate of redeliveries.
+   * Returns the pending dead letters to the channel for redelivery. A message that fails again
+   * becomes a pending dead letter until the next publish attempt, so it is not redelivered in a
+   * tight loop.
    */
   private void returnToChannel(TopicName to, String why) {
     if (!hasLoggedReturn) {

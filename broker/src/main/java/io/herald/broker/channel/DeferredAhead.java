@@ -18,12 +18,12 @@ import java.util.SortedSet;
  * instead of as depth until they are due. This state is lost on restart; the messages then count as
  * depth until they are read.
  *
- * <p>The first messages are tracked individually, and later ones in a limited number of spans.
- * While a span is partly due or partly read, its count is an estimate. The estimate always leaves a
- * nonzero depth if any message can be delivered, because consumers prefer partitions that have
- * depth.
+ * <p>The first messages are tracked individually, and later ones in a limited number of spans
+ * (offset ranges with a message count). While a span is partly due or partly read, its count is an
+ * estimate. The estimate always leaves a nonzero depth if any message can be delivered, because
+ * consumers prefer partitions that have depth.
  *
- * <p>The spans are charged to a budget, whose usage is checked before each addition.
+ * <p>The spans are charged to a heap budget, whose usage is checked before each addition.
  */
 public final class DeferredAhead {
   /** Maximum number of individually tracked messages per channel. */
@@ -41,7 +41,7 @@ public final class DeferredAhead {
   private Deque<DeferredSpan> spans = new ArrayDeque<>(0); // sorted by offset
   private long chargedBytes;
   private long knownTo;
-  private long count; // as of countedMillis
+  private long count; // messages that were not yet due at countedMillis
   private long countedMillis;
   private long nextMillis = Long.MAX_VALUE;
 
@@ -291,7 +291,7 @@ public final class DeferredAhead {
         .toList();
   }
 
-  /** When the count next changes, in epoch milliseconds; Long.MAX_VALUE = never. */
+  /** When the count of deferred messages next changes, in epoch ms; Long.MAX_VALUE = never. */
   long nextDueMillis() {
     return nextMillis;
   }

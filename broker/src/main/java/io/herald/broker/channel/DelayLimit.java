@@ -22,8 +22,8 @@ final class DelayLimit {
   }
 
   /**
-   * Applies or lifts the limit. Call it after reading the time, because reading the time may cause
-   * a clock step.
+   * Limits message delays if the clock is trusted, and lifts the limit otherwise. Call it after
+   * reading the time, because that read can make the node's clock jump and become untrusted.
    */
   void update(long nowMillis) {
     long wanted = NodeClock.isTrusted() ? shared.broker().plausibleDelayMillis() : Long.MAX_VALUE;

@@ -102,18 +102,18 @@ final class Delivery {
   private boolean isHeld;
   private long rationedBytes; // message size while DeliveryMemory throttles; otherwise 0
   private boolean finishesUnwanted;
-  private MessageBatch filtered; // the batch that the ledger is currently filtering or ordering
+  private MessageBatch filtered; // the batch whose headers and keys the ledger is reading
 
   /** The batch that is being offered to the ledger. */
   private MessageBatch offered;
 
-  private long replayedTo; // see CursorState
+  private long replayedTo; // end offset of the messages that are being replayed
 
   private int deliveredCount; // messages delivered in the current offer
   private long walkedOffset;
   private int walkedPosition;
 
-  // The ledger's counts when they were last added to the node's discards.
+  // The ledger's totals as last reported to the node's statistics of discarded messages.
   private long reportedDead;
   private long reportedExpired;
   private long reportedUnwanted;
@@ -244,7 +244,10 @@ final class Delivery {
     return outboxes.get(consumer).messages;
   }
 
-  /** Returns the counters that a consumer's node compares with its own. */
+  /**
+   * Returns this channel's counts of the traffic with a remote consumer. The consumer's node
+   * compares them with its own to detect lost actor messages.
+   */
   ChannelProtocol.Checked check(long consumer, long settlementsSent) {
     return outboxes.check(consumer, settlementsSent);
   }
@@ -322,18 +325,18 @@ final class Delivery {
       ledger.allow(0);
       return;
     }
-    // Remember the size of a throttled message, or the channel would keep rereading a large
-    // message that it cannot deliver yet.
+    // While delivery memory is throttled, keep asking for room for the large message that did
+    // not fit. Otherwise, the channel would keep rereading a message it cannot deliver yet.
     long sentBytes = envelope == null ? messageBytes : CloudEvents.estimateBytes(messageBytes);
     long wanted = Math.max(sentBytes, rationedBytes);
     int fitting = deliveryMemory.allowance(wanted);
     rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
     long bytes = bytesPerSecond.left(now);
-    long messages = (bytes + messageBytes - 1) / messageBytes; // the last may exceed the limit
+    long messages = (bytes + messageBytes - 1) / messageBytes; // rounded up
     ledger.allow((int) Math.min(Math.min(messages, fitting), messagesPerSecond.left(now)));
   }
 
-  /** When the rate limits or a suspension next allow a delivery. */
+  /** When to try again if a rate limit, low memory or a suspension is delaying deliveries. */
   private long nextAllowedMillis() {
     if (depth() == 0) {
       return Long.MAX_VALUE;
@@ -380,8 +383,7 @@ final class Delivery {
   }
 
   private long nextBacklogCheckMillis() {
-    long unreadDue =
-        batches.nextDueMillis(); // only counters change, so a delay of one second is fine
+    long unreadDue = batches.nextDueMillis(); // only affects statistics, so the check may run late
     long countersDue =
         unreadDue == Long.MAX_VALUE ? Long.MAX_VALUE : unreadDue + COUNTERS_LATE_MILLIS;
     long next = Math.min(Math.min(countersDue, nextAllowedMillis()), batches.nextCheckMillis());
@@ -484,7 +486,7 @@ final class Delivery {
       }
       expiry.unreadMoved();
     }
-    redeliver(now); // new messages may have left some capacity unused
+    redeliver(now); // use any consumer capacity that the new messages left over
     boolean isAgeWanted = batches.hasUnread() && !ledger.isPaused() && expiry.isTimeForUnread(now);
     if (isAgeWanted) {
       expiry.askedForUnread(now);
@@ -515,8 +517,8 @@ final class Delivery {
   }
 
   /**
-   * The maximum number of messages in one offer to the ledger. The limit is needed because an
-   * offer's CPU cost and the memory of its envelopes are checked only afterward.
+   * The maximum number of messages to offer to the ledger in one call. The limit is needed because
+   * the CPU time used, and the memory for CloudEvents envelopes, are checked only after each call.
    */
   private int messagesPerOffer(MessageBatch batch) {
     long most = (long) WorkSlice.UNITS / unitsPerMessage();
@@ -531,7 +533,10 @@ final class Delivery {
     return WorkSlice.MESSAGE_UNITS + (filters.isAnySelective() ? ledger.consumerCount() : 0);
   }
 
-  /** Confirms RDY commands after the round, so that its deliveries are counted and sent first. */
+  /**
+   * Confirms RDY commands to the connections. Runs after dispatching, so that each confirmation
+   * follows the deliveries and includes them in its in-flight count.
+   */
   private void confirmReadyCounts() {
     if (!outboxes.isAnyInterested()) {
       return;
@@ -602,8 +607,8 @@ final class Delivery {
             capped(batch.publishedMillis(), batch, now),
             now,
             this::deliver);
-    // Refund the work of an offer that made no progress. Otherwise, every new work slice
-    // would be used up repeating it.
+    // Do not charge the work slice if the ledger took no message. Otherwise, every new slice
+    // would be used up by repeating the same unsuccessful offer.
     work.spend(taken == 0 ? spentBefore - work.spent() : (long) taken * unitsPerMessage());
     if (deliveredCount > 0 && batch.baseOffset() >= replayedTo) {
       long published = MessageFrame.timestampNanos(batch.bytes(), batch.from());

@@ -49,7 +49,10 @@ final class ExpiryClock {
         nowMillis + Math.max(GAP_MIN_MILLIS, Math.min(GAP_MAX_MILLIS, ttlMillis / 4));
   }
 
-  /** Moves the next check up to the expiry of a message that became deliverable at this time. */
+  /**
+   * Schedules the next check no later than the expiry of a message whose TTL started at {@code
+   * bornMillis}.
+   */
   void watch(long bornMillis, long nowMillis) {
     nextWaitingMillis =
         Math.min(nextWaitingMillis, Math.max(bornMillis + ttlMillis, nowMillis + GAP_MIN_MILLIS));

@@ -13,7 +13,7 @@ import java.util.List;
 final class MessageFetch {
   private static final long[] NONE = {};
 
-  /** Bytes to read ahead from the cache, which may include the next messages of the round. */
+  /** Bytes to read ahead from the cache, which may include the next messages to fetch. */
   private static final int AHEAD_BYTES = 64 << 10;
 
   /**
@@ -28,7 +28,7 @@ final class MessageFetch {
    */
   private static final int PREFETCH_BYTES = 256 << 10;
 
-  /** Receives the result for each message of a round, through exactly one of three methods. */
+  /** Receives the result for each requested message, through exactly one of three methods. */
   interface Receiver {
     /** The message was read; its frame starts at {@code position}. */
     void take(long offset, MessageBatch batch, int position);
@@ -39,7 +39,7 @@ final class MessageFetch {
     /** The message is in one of the {@link UnreadableRanges}; the round continues without it. */
     void unreadable(long offset);
 
-    default void roundEnded() {} // the channel continues after each event anyway
+    default void roundEnded() {} // optional; the channel resumes delivery by itself
   }
 
   private final ChannelContext context;
@@ -51,10 +51,10 @@ final class MessageFetch {
   private int next;
   private boolean isBusy;
   private boolean isWaking;
-  private long resumedAt; // WorkSlice.spent at the start of the current step
-  private long prefetchBytes; // how much more the stream may read without finding a message
+  private long resumedAt; // WorkSlice.spent when this fetch last resumed
+  private long prefetchBytes; // bytes left to prefetch after the last requested message
   private HistoryReader.Reading reading; // null = no stream is open
-  private String missedIn; // the log from which the next message was missing; null = none
+  private String missedIn; // the segment that lacked the next message, or null
 
   MessageFetch(ChannelContext context, UnreadableRanges unreadable, Receiver receiver) {
     this(context, unreadable, receiver, null);
@@ -87,7 +87,7 @@ final class MessageFetch {
     next = 0;
     isBusy = true;
     resume();
-    if (!isBusy && !isWaking) { // wake the channel, which expects an event after each round
+    if (!isBusy && !isWaking) { // the round ended synchronously; wake the channel anyway
       isWaking = true;
       context.later(() -> isWaking = false);
     }
@@ -107,8 +107,8 @@ final class MessageFetch {
   }
 
   /**
-   * Whether the current step has used up a work slice. Each step gets a full slice, so that it
-   * makes progress regardless of the channel's other work.
+   * Whether this fetch has used up a work slice since it last resumed. It gets a full slice each
+   * time, so that it makes progress regardless of the channel's other work.
    */
   private boolean mustYield() {
     return context.work().isOverSince(resumedAt);
@@ -122,7 +122,7 @@ final class MessageFetch {
     closeStream();
     takeCached();
     if (next < offsets.length && mustYield()) {
-      context.later(this::resume); // rereads the batch, since no budget covers keeping it
+      context.later(this::resume); // yield; the batch is dropped and read again later
     } else if (next < offsets.length) {
       int aheadBytes = next + 1 < offsets.length || isPrefetching() ? AHEAD_BYTES : 0;
       context.read(offsets[next], aheadBytes, this::onAnswer);
@@ -196,7 +196,7 @@ final class MessageFetch {
     resumedAt = context.work().spent();
     batches.forEach(this::take);
     if (next == first) {
-      missedIn = stored.persistenceId(); // another segment may have replaced this one meanwhile
+      missedIn = stored.persistenceId(); // lost, unless the segment has been replaced
     }
     if (!batches.isEmpty()
         && !mustYield()
@@ -218,7 +218,8 @@ final class MessageFetch {
       return false;
     }
     long between = offset - last.endOffset();
-    // In an old segment, a new stream would start far back, because its index is coarse.
+    // A new stream starts at the preceding index entry, which can be far back in an old segment
+    // because its index is coarse. Continuing is then cheaper even across a large gap.
     boolean isNearerThanIndex = between < stored.eventMessagesMax() / 2;
     return between >= 0
         && (isNearerThanIndex || between * last.sizeBytes() <= SKIPPED_BYTES_MAX * last.count());

@@ -54,7 +54,7 @@ final class OldestMessage {
       return;
     }
     if (isUnreadable && shown.value(Count.OLDEST) == 0) {
-      shown.set(Count.OLDEST, NodeClock.nanos()); // or the channel would never appear to lag
+      shown.set(Count.OLDEST, NodeClock.nanos()); // age unknown, so count the lag from now
     }
     long now = NodeClock.millis();
     isLate = isReading || now < nextMillis;
@@ -67,8 +67,8 @@ final class OldestMessage {
   }
 
   /**
-   * Makes the next {@link #update} ignore the one-second interval, because it may be the last
-   * update.
+   * Makes the next {@link #update} ignore the one-second interval, because the channel may be
+   * passivated right afterward.
    */
   void expedite() {
     nextMillis = 0;
@@ -126,8 +126,8 @@ final class OldestMessage {
 
   /**
    * Tracks the publish times of messages from their delivery until they are finished, because a FIN
-   * does not contain them. There is one entry per batch, since messages that are stored together
-   * are one nanosecond apart.
+   * does not contain them. One entry per batch is enough, since the timestamps of a batch's
+   * messages increase by one nanosecond each.
    */
   static final class PublishTimes {
     /** Maximum number of entries; beyond that, the oldest are evicted. */
@@ -182,7 +182,7 @@ final class OldestMessage {
       if (tail == entries.length) {
         makeRoom();
       }
-      int at = indexAfter(batch.baseOffset()); // the last position, except for redeliveries
+      int at = indexAfter(batch.baseOffset()); // at the end, except for redeliveries
       System.arraycopy(entries, at, entries, at + 1, tail - at);
       long nanos = MessageFrame.timestampNanos(batch.bytes(), batch.from());
       Deferrals deferrals = batch.deferrals();

@@ -39,7 +39,7 @@ public final class OrderingKeys {
 
   private static final long PARTITION_KEY = 1;
 
-  /** Numbers are never converted, so their length need not be limited. */
+  /** Allows JSON numbers of any length, which is safe because they are only compared as text. */
   private static final JsonFactory JSON =
       UntrustedJson.factory()
           .setStreamReadConstraints(
@@ -49,7 +49,8 @@ public final class OrderingKeys {
   private final JsonPath field; // null unless the key is in the body
 
   /**
-   * A weak reference, because the batch's memory is accounted for only while a cache retains it.
+   * The batch that was parsed last. The reference is weak, so that it does not keep the batch alive
+   * after the caches have released it and no memory budget covers it anymore.
    */
   private WeakReference<MessageBatch> lastBatch = new WeakReference<>(null);
 

@@ -130,7 +130,10 @@ final class Outboxes {
     outboxes.values().forEach(this::publish);
   }
 
-  /** Counts a settlement, which reports the bytes written to the socket since the last one. */
+  /**
+   * Records that a settlement (a batch of FIN, REQ, TOUCH and RDY commands) has arrived, and
+   * resumes delivery to the consumer if enough queued bytes have been written to its socket.
+   */
   void settled(Outbox outbox, long writtenBytes) {
     outbox.messages.onReceived();
     outbox.written(writtenBytes);
@@ -196,9 +199,9 @@ final class Outboxes {
     private final SendWindow window; // null if the consumer is local
     private List<FrameSlice> slices = new ArrayList<>();
     private long unwrittenBytes;
-    private long countedBytes; // see DeliveryMemory
+    private long countedBytes; // bytes currently charged to DeliveryMemory
     private boolean held;
-    boolean mayGiveUp; // see GiveUps
+    boolean mayGiveUp; // the client may discard messages after five attempts; see GiveUps
     final MessageCounts messages;
 
     private Outbox(

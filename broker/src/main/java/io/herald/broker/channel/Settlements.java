@@ -23,8 +23,8 @@ import java.util.List;
 final class Settlements {
 
   /**
-   * Delay for a message that its consumer is not allowed to dead-letter, because it would fail
-   * again immediately.
+   * Requeue delay for a message that its consumer asks to dead-letter without permission. Without a
+   * delay, the message would be redelivered and fail again immediately.
    */
   private static final long DENIED_DELAY_MILLIS = 60_000;
 
@@ -97,7 +97,8 @@ final class Settlements {
     }
     boolean isDenied = isDenied(request.isDeadLetterDenied());
     if (isOnTcp && !request.isDead()) {
-      // The message stays in flight, or the consumer's REQ could hit a later delivery.
+      // Record the failure but leave the message in flight until the consumer sends its REQ.
+      // If it were requeued now, that REQ could requeue a later delivery of the message.
       ledger.reportFailure(offset, isDenied ? NO_LIMIT : failuresMax, request.reason());
       return true;
     }
@@ -165,7 +166,8 @@ final class Settlements {
   private void onRequeue(
       Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
     long consumer = outbox.id;
-    // A client that requeues at this attempt or later does not use the default attempt limit.
+    // Stop suspecting this client of discarding messages if it requeues one at or after the
+    // attempt at which it would give up by default.
     outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
     boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
     if (requeue(consumer, offset, delay, why, isDenied, now)) {

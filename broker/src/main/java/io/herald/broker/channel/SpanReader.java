@@ -7,8 +7,9 @@ import io.herald.broker.history.ReadReply;
 import io.herald.protocol.message.MessageBatch;
 
 /**
- * Rereads the due times of {@link ParkedMessages} from the partition's cache or from the store, one
- * span at a time. It does not retain message bodies. Runs in its {@link Channel}.
+ * Rereads the due times of {@link ParkedMessages}, which are deferred messages that wait in the log
+ * instead of in memory. Reads one span of offsets at a time, from the partition's cache or from the
+ * store, and does not retain message bodies. Runs in its {@link Channel}.
  */
 final class SpanReader {
   private static final int AHEAD_BYTES = 256 * 1024;
@@ -102,8 +103,9 @@ final class SpanReader {
   }
 
   /**
-   * Handles the result of rechecking the segment. If it was replaced during the read, it may have
-   * been deleted, so gaps do not indicate lost messages.
+   * Continues a scan only if the segment that was just read is still the current one for its
+   * offsets. A segment that was replaced during the read may have been deleted, so the messages
+   * missing from the read must not be reported as lost.
    */
   private void onChecked(Scan scan, ReadReply.Stored read, long from, ReadReply now) {
     if (now instanceof ReadReply.Stored stored

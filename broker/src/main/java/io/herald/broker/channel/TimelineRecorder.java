@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * absent.
  */
 final class TimelineRecorder implements MessageObserver {
-  /** Maximum number of entries retained per channel and partition; the newest are retained. */
+  /** Maximum number of trace entries per channel and partition; the newest are retained. */
   private static final int ENTRIES_MAX = 10_000;
 
   /** The smaller entry limit that applies while channels use more than half of their budget. */
@@ -60,9 +60,9 @@ final class TimelineRecorder implements MessageObserver {
   private KeptState<TimelineAppended, Timeline> kept; // null until tracing is enabled
   private int oneIn; // 0 = tracing is off
   private boolean isFlushScheduled;
-  private boolean isStoreFailing; // the keeper's last reply was a failure
+  private boolean isStoreFailing; // the last read or write of the timeline failed
   private long storedEntries;
-  private long countedBytes; // see HeapBudget.recount
+  private long countedBytes; // bytes currently charged to the budget
 
   TimelineRecorder(ChannelContext context, ChannelLedger ledger, Delivery delivery) {
     this.context = context;
@@ -135,8 +135,8 @@ final class TimelineRecorder implements MessageObserver {
   }
 
   /**
-   * The current entry limit. Tracing leaves half of the budget for delivery, which is more
-   * important.
+   * The maximum number of trace entries at the current memory pressure. It drops sharply once half
+   * of the channels' budget is in use, because delivery needs that memory more than tracing does.
    */
   private int entriesMax() {
     return switch (MemoryPressure.of(budget.effectiveBytes(0), budget.bytesMax())) {

@@ -110,7 +110,8 @@ final class UnreadableRanges {
   }
 
   /**
-   * The offset of the next index entry. A read that starts there avoids a damaged record before it.
+   * The offset of the segment's first index entry after {@code offset}. Reading can resume there,
+   * past a damaged record.
    */
   private static long nextIndexed(ReadReply.Stored stored, long offset) {
     Segment segment = stored.current().get();
@@ -161,8 +162,9 @@ final class UnreadableRanges {
   }
 
   /**
-   * Reads one batch, without a timeout. A slow read is repeated, because it may only have been
-   * waiting for an outage to end. If the second read is slow too, the timeout is raised to match.
+   * Tests an unreadable range by reading one batch, without a timeout. A slow read is repeated,
+   * because it may only have been waiting for an outage to end. If the second read is slow too, the
+   * timeout for archive reads is raised to match.
    *
    * @param before how long the previous read took; null if this is the first
    */
@@ -191,7 +193,7 @@ final class UnreadableRanges {
 
   private void release() {
     Long end = ranges.remove(probed);
-    if (end != null) { // otherwise it has become part of a longer range
+    if (end != null) { // null if the range was merged into a longer one during the probe
       ledger.readable(probed, end);
     }
     probeNext();

@@ -18,14 +18,14 @@ import java.util.TreeMap;
  */
 final class WaitingBatches {
 
-  /** A cache this small may use memory that larger ones must leave free. */
+  /** A cache below this size may fill the memory budget to 7/8; a larger one only to 6/8. */
   private static final long SMALL_BYTES = 1 << 20;
 
   private static final int ENTRY_BYTES = 160;
   private static final long IDLE_MILLIS_MAX = 5_000;
   private static final long CHECK_MILLIS = 1_000;
 
-  /** A batch with an index, because its messages are released in any order. */
+  /** A batch with the byte position of each message, because messages are fetched in any order. */
   static final class Entry {
     final MessageBatch batch;
     private int[] positions; // null until needed

@@ -34,10 +34,10 @@ final class WorkSlice {
   }
 
   /**
-   * Whether the channel must send itself a message that calls {@link #renew}. Only that message
-   * starts a new slice, so a channel that is behind first drains its mailbox, whose messages keep
-   * batches in memory. The message is sent early in the slice, so that a channel that keeps up
-   * always has most of a slice left.
+   * Whether the channel must now send itself an actor message that calls {@link #renew} to start a
+   * new work slice. Renewing through the mailbox makes a busy channel first handle its queued actor
+   * messages, which pin batches in memory. The renewal is requested early in the slice, so that a
+   * channel that keeps up always has most of a slice left.
    */
   boolean requestRenewal() {
     boolean isDue = !isRenewing && spent - beganAt >= UNITS / 8;

@@ -58,7 +58,7 @@ final class Authentication {
   private boolean isListed; // whether the caller is from the file, and so has no TTL
   private long expiresNanos;
 
-  /** The admitted subscription, or null. */
+  /** The client's SUB command once it has been authorized, or null. */
   private Sub sub;
 
   /** The pending query, or null. */
@@ -170,7 +170,7 @@ final class Authentication {
   boolean admits(Unfinished publish) throws ProtocolException {
     requireAuth(publish.command());
     if (isExpired() && !allowsPublish(publish.topic())) {
-      hold(new ClientCommand.Nop()); // the publish itself stays in the decoder
+      hold(new ClientCommand.Nop()); // a placeholder; the partial publish stays in the decoder
       return false;
     }
     requirePublish(publish.command(), publish.topic());

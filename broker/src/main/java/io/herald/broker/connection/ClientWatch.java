@@ -49,7 +49,9 @@ public final class ClientWatch {
   private int topicTicks;
   private int endedTicks;
 
-  /** Starts over, because the wait has ended or the client has been sent a reply. */
+  /**
+   * Resets the waiting time, because the request no longer waits or the client was sent a reply.
+   */
   public void reset() {
     ticks = 0;
     topicTicks = 0;
@@ -67,9 +69,9 @@ public final class ClientWatch {
   }
 
   /**
-   * Whether to write a probe; call once after each {@link #tick} that returns true. A TCP reset
-   * shows up only as the failure of a later write, so probes are repeated at doubling intervals
-   * until an interval exceeds the round-trip time.
+   * Whether to write a probe to test if the client is still connected; call once after each {@link
+   * #tick} that returns true. A TCP reset shows up only as the failure of a later write, so probes
+   * are repeated at doubling intervals until an interval exceeds the round-trip time.
    */
   public boolean isProbeDue(Input input) {
     return switch (input) {

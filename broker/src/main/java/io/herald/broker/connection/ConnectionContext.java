@@ -21,7 +21,8 @@ import java.util.function.Supplier;
  * Shared by all connections of a node.
  *
  * @param version the nsqd version in the reply to IDENTIFY
- * @param siteId identifies the store to pipes; empty until this node has joined its cluster
+ * @param siteId identifies this node's store to {@code herald pipe}; empty until this node has
+ *     joined its cluster
  * @param isStoreShared whether publishes may have to travel to other nodes
  * @param requiresTls whether every command except IDENTIFY requires TLS
  * @param tls the node's certificate; empty if TLS is not available

@@ -101,6 +101,6 @@ final class ConnectionMemory {
     isReleased = true;
     taken.values().forEach(bytes -> budget.add(-bytes));
     taken.clear();
-    chargeTo(accepted); // the listener releases the rest when the socket has closed
+    chargeTo(accepted); // the listener releases CONNECTION_BYTES when the socket closes
   }
 }

@@ -96,7 +96,10 @@ final class ConnectionSession {
    */
   private static final int SHORT_BACKLOG_BYTES_MAX = 4 << 10;
 
-  /** Number of {@code pub_counts} topics included in a connection's fixed memory. */
+  /**
+   * Number of topics whose {@code pub_counts} statistics are covered by a connection's fixed memory
+   * charge. With more topics, the counters are charged separately.
+   */
   private static final int PUBLISH_COUNTS_FREE = 8;
 
   private final ConnectionContext context;
@@ -128,7 +131,7 @@ final class ConnectionSession {
 
   private boolean isOtherProtocol;
 
-  private boolean isPaused; // the rest of the chunk waits for the backlog to shrink
+  private boolean isPaused; // buffered commands wait until fewer commands are unanswered
   private boolean awaitsSubscribed; // waiting for the first reply to SUB
   private ClientCommand administered; // the running topic or channel change, or null
   private boolean isDisconnected; // disconnected by its channel, which no longer replies
@@ -233,8 +236,8 @@ final class ConnectionSession {
   }
 
   /**
-   * Whether the backlog exceeds its limit. Checked for each command, because a chunk of small
-   * commands expands to thirty times its size.
+   * Whether unanswered commands use too much memory. Checked after each command, because a chunk of
+   * small commands can use thirty times its size in heap.
    */
   private boolean isBacklogTooLarge() {
     return backlogBytes() > SHORT_BACKLOG_BYTES_MAX && clientMemory.isHalfFull();
@@ -422,7 +425,7 @@ final class ConnectionSession {
 
   /** Executes all complete commands. */
   private void execute() {
-    boolean mayPause = clientMemory.isHalfFull(); // reads a shared counter, so once per chunk
+    boolean mayPause = clientMemory.isHalfFull(); // checked once per chunk: shared counter
     try {
       while (takesCommands()) {
         ClientCommand command = decoder.next(phase);
@@ -444,14 +447,14 @@ final class ConnectionSession {
       if (takesCommands()) { // otherwise the decoder may still contain a large publish
         expect(decoder.unfinished());
       } else if (publishing.isThrottled()) {
-        endReservation(); // twice what the publish needs now, and others may be waiting
+        endReservation(); // a throttled publish needs only half of it, so free it for others
         publishing.throttle().holdInput(decoder.bufferedBytes());
       }
     } catch (ProtocolException violation) {
       publishing.send(); // executes the commands before the invalid one
       refuse(violation);
     }
-    if (isHeartbeatStale) { // once per chunk, so an IDENTIFY flood cannot flood the timers
+    if (isHeartbeatStale) { // reset the timer once per chunk, not for every IDENTIFY
       isHeartbeatStale = false;
       heartbeats.accept(client.heartbeatMillis());
     }
@@ -598,8 +601,8 @@ final class ConnectionSession {
             + (features.deflate() ? ConnectionMemory.DEFLATE_BYTES : 0L);
     memory.require(Part.LAYERS, bytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     isUpgraded = true;
-    endReservation(); // Release any reservation for an earlier publish, because the upgrade waits
-    // for the client.
+    endReservation(); // Release any memory reserved for an earlier publish, because the
+    // client's handshake may take a long time.
     List<TransportLayer> layers = new ArrayList<>();
     if (features.tls()) {
       ServerTls tls = context.tls().orElseThrow();
@@ -774,7 +777,7 @@ final class ConnectionSession {
   /** Retries all waiting operations. */
   void tick() {
     if (isReceivingLargePublish()
-        && takesCommands()) { // otherwise the delay is not the client's fault
+        && takesCommands()) { // while input is paused, the client cannot be blamed for slowness
       try {
         reservation.tick(decoder.bufferedBytes(), publishing.isFull(clientMemory));
       } catch (ProtocolException late) {
@@ -872,7 +875,7 @@ final class ConnectionSession {
     if (!tryReservePartitions(subscription.partitionCount())) {
       return;
     }
-    if (isSubscribing()) { // the first partition triggers the reply; the others join later
+    if (isSubscribing()) { // reply to SUB as soon as the first partition has accepted it
       enter(SessionPhase.SUBSCRIBED);
       if (client.headers() == Headers.Layout.WITH_KEY && subscription.isTopicOrdered()) {
         outbound.reply(FrameEncoder.response("OK ordered"));
@@ -892,7 +895,7 @@ final class ConnectionSession {
                 ErrorCode.E_SUB_FAILED, "SUB failed " + outbound.disclosed(failed.reason())));
       }
     } else if (failed.isFinal()) {
-      close(Closing.NOW); // like every consumer of a deleted channel
+      close(Closing.NOW); // the channel was deleted, which disconnects all its consumers
     } else {
       subscription.refused(failed.partition());
     }
@@ -906,7 +909,7 @@ final class ConnectionSession {
       ClientCommand held = authentication.answered(answered.grant());
       if (held != null) {
         execute(held);
-        publishing.send(); // its body is a copy, not part of the next chunk
+        publishing.send(); // an append cannot mix this copied body with bodies from a chunk
       }
     } catch (ProtocolException violation) {
       refuse(violation);
@@ -918,7 +921,7 @@ final class ConnectionSession {
     try {
       authentication.reauthorize();
     } catch (ProtocolException revoked) {
-      if (subscription != null) { // the connection stays open until the client has read the error
+      if (subscription != null) { // stop deliveries now; closing waits until the error is read
         subscription.stop();
         sendSettlements();
       }

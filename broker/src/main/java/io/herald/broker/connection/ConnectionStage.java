@@ -74,13 +74,21 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   /** How long a client has to read its last replies; it may have disabled heartbeats. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
-  /** How long a closed connection waits for replies, which may have been lost. */
+  /**
+   * How long a closed connection waits for pending replies from partitions and channels before it
+   * releases its memory. The replies may have been lost.
+   */
   private static final Duration BACKLOG_TIMEOUT = Duration.ofSeconds(30);
 
-  /** The tick interval. On each tick, the session retries and {@link ReadyShares} rotates. */
+  /**
+   * How often the session retries waiting operations and {@link ReadyShares} rotates RDY shares.
+   */
   private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
-  /** Space before the input, where the decoder can put the start of an incomplete command. */
+  /**
+   * Free space at the start of the input array, where the decoder can prepend the incomplete
+   * command left over from the previous read.
+   */
   private static final int HEADROOM_BYTES = 32 << 10;
 
   /**
@@ -138,7 +146,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
 
   private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
     private final ClientWatch watch = new ClientWatch();
-    private boolean isProbing; // the next write is a probe, which does not end the wait
+    private boolean isProbing; // the next write only tests whether the client is connected
     private ClientMemory memory = context.connections().memory();
     private TopicName chargedTopic; // null until the client publishes or subscribes
     private DeliveryMemory deliveries; // null until the client subscribes
@@ -150,11 +158,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private boolean awaitsFirstCommand = true;
     private long lastReadNanos = NodeClock.monotonicNanos();
     private long lastWriteNanos = lastReadNanos;
-    private long countedBytes; // see ClientMemory.recount
-    private long countedMessageBytes; // see DeliveryMemory
+    private long countedBytes; // bytes currently charged to ClientMemory
+    private long countedMessageBytes; // bytes currently charged to DeliveryMemory
     private boolean isCheckingUnread;
     private boolean hasShortWaterMarks;
-    private boolean isEnded; // ended, but still waiting for replies to its backlog
+    private boolean isEnded; // closed, but may still await replies from partitions or channels
 
     Logic() {
       super(shape());
@@ -250,8 +258,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         return;
       }
       if (key.equals(THROTTLED)) {
-        lastReadNanos =
-            NodeClock.monotonicNanos(); // the client's heartbeat replies are not being read
+        lastReadNanos = NodeClock.monotonicNanos(); // input is paused, so the client is not idle
         session.retryThrottled();
         proceed();
         return;
@@ -375,7 +382,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       firstCommandReceived.run();
     }
 
-    /** Ticks at half the interval, so that an idle client is detected soon after two intervals. */
+    /**
+     * Schedules the heartbeat timer at half the heartbeat interval, so that a client that has been
+     * silent for two intervals is detected promptly.
+     */
     private void scheduleHeartbeats(long intervalMillis) {
       if (intervalMillis == beatMillis) {
         return;

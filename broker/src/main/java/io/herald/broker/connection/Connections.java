@@ -25,8 +25,9 @@ public final class Connections {
   private final ClientMemory memory;
 
   /**
-   * IDs are positive and unique across the cluster, because channels use them to identify
-   * connections on any node. The upper half is chosen randomly each time a node starts.
+   * The last connection ID assigned. IDs are positive and unique across the cluster, because
+   * channels use them to identify connections on any node. The upper 32 bits are chosen randomly
+   * each time a node starts.
    */
   private final AtomicLong lastId =
       new AtomicLong((long) ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE) << Integer.SIZE);

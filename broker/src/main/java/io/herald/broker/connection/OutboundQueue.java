@@ -41,7 +41,10 @@ public final class OutboundQueue {
   /** Heap overhead per reply, excluding its content. */
   private static final int REPLY_BYTES = 100;
 
-  /** A queued slice is copied if it is smaller than 1/n of its backing array. */
+  /**
+   * A queued slice is copied if it is smaller than 1/n of its backing array, so that it does not
+   * keep the whole array in memory.
+   */
   private static final int ARRAY_SHARE = 4;
 
   private static final byte[] OK = FrameEncoder.response("OK");

@@ -12,8 +12,8 @@ final class OverflowShare {
   private static final int ALL = 100;
 
   private int percent; // 0 to 99
-  private long credit; // a low-priority message costs ALL - percent
-  private int turn; // the ready count of the current turn; 0 = none
+  private long credit; // earned by normal deliveries; a low-priority one costs ALL - percent
+  private int turn; // ready count currently granted to the overflow partition; 0 = none
 
   void percent(int ofDeliveries) {
     percent = ofDeliveries;
@@ -24,7 +24,9 @@ final class OverflowShare {
     return Math.min(turn, ofConsumer);
   }
 
-  /** Starts a turn of {@code count} messages, regardless of the credit. */
+  /**
+   * Grants the overflow partition a ready count of {@code count}, whatever credit it has earned.
+   */
   void grant(int count) {
     turn = count;
     credit = cost(count);
@@ -52,7 +54,7 @@ final class OverflowShare {
     }
   }
 
-  /** Ends the current turn, because the overflow partition is not using it. */
+  /** Takes back the ready count granted to the overflow partition, which is not using it. */
   void forfeit() {
     if (turn > 0) {
       grant(0);

@@ -74,8 +74,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
   /**
-   * Time allowed for a topic to start or fail over. If the client asks for a shorter wait, that
-   * wait starts only once the subscription has succeeded.
+   * Time allowed for a topic to start or fail over. If the client's wait for messages is shorter
+   * than this, its timer starts only once the subscription has succeeded.
    */
   private static final Duration START_TIME = Duration.ofSeconds(10);
 
@@ -199,9 +199,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(this::share); // used while RECEIVING
   private final List<Received> messages = new ArrayList<>();
-  private final ConnectionMemory unforeseen; // memory for partitions unknown at the start
+  private final ConnectionMemory unforeseen; // for partitions beyond the initial count
   private long messageBytes;
-  private long countedBytes; // see ClientMemory.recount
+  private long countedBytes; // bytes currently charged to ClientMemory
   private boolean hasRequested; // whether the ready count was passed to ReadyShares
   private boolean hasResponded;
   private Phase phase = Phase.RECEIVING;
@@ -286,7 +286,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
           "this node is low on memory for clients; finish some messages first");
     }
     long counted = memory.recount(0, heldBytes(partitions));
-    // Akka retains this function for the actor's lifetime, so it must not reference the messages.
+    // Akka retains the setup lambda for the actor's lifetime. Pass the future through a reference
+    // that is then cleared, or the lambda would keep the future's messages in memory.
     var handOver = new AtomicReference<>(answer);
     return Behaviors.setup(
         context ->
@@ -313,7 +314,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private Behavior<Object> onStopped() {
-    // An HTTP client has no connection to close, so its messages can only time out.
+    // Unsubscribe as "interrupted", so that in-flight messages do not count as failed. An HTTP
+    // client has no connection to close, so it is never the cause of this stop.
     links.values().forEach(link -> link.channel.tell(new ChannelProtocol.Unsubscribe(id, true)));
     connections.remove(id);
     count(0);
@@ -343,7 +345,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       links.remove(moved.partition()); // the next leader redelivers the in-flight messages
       shares.leave(moved.partition());
       if (phase == Phase.RECEIVING) {
-        close(); // the client's next request finds the partition
+        close(); // reply now; the client's next request reaches the new leader
       }
     } else if (message instanceof SubscribeFailed failed && links.isEmpty()) {
       return fail(failed.reason());
@@ -380,8 +382,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     if (isOverdue || !hasOverflow || links.size() >= topic.partitions().size()) {
       hasRequested = true;
       int percent = hasOverflow ? topic.settings().overflowShare() : 0;
-      // Requests share no state, so round the overflow's guaranteed share randomly to make
-      // it correct on average.
+      // The overflow partition is guaranteed a percentage of the deliveries. Requests share no
+      // state, so round that share randomly to make it correct on average.
       int guaranteed = (request.max() * percent + ThreadLocalRandom.current().nextInt(100)) / 100;
       shares.request(request.max(), guaranteed);
     }
@@ -425,7 +427,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     }
   }
 
-  /** Hands the memory accounting for the messages over to the HTTP connection. */
+  /** Releases the messages' memory charge once the HTTP connection has taken over the response. */
   private void onResponded() {
     hasResponded = true;
     messageBytes = 0;

@@ -20,7 +20,8 @@ final class PublishReservation {
   private static final int TICK_BYTES_MIN = 6400;
 
   /**
-   * The most credit that a fast sender can build up: two seconds' worth of {@code TICK_BYTES_MIN}.
+   * A sender that exceeds the minimum rate earns credit, which covers later pauses. This caps the
+   * credit at two seconds' worth of {@code TICK_BYTES_MIN}.
    */
   private static final int CREDIT_BYTES_MAX = 20 * TICK_BYTES_MIN;
 
@@ -34,7 +35,7 @@ final class PublishReservation {
 
   private Unfinished publish;
   private int waitedTicks;
-  private int receivedBytes; // at the previous tick
+  private int receivedBytes; // bytes of the publish received as of the previous tick
   private int creditBytes = CREDIT_BYTES_MAX;
 
   PublishReservation(ClientMemory memory) {
@@ -70,7 +71,7 @@ final class PublishReservation {
       boolean isTooNew =
           isFirstCommand && memory.isHalfFull() && !ofTopic.budget().isGuaranteed(bytes);
       require(!ofTopic.publishes().rejects(bytes) && !isTooNew);
-      reservation = ofTopic.publishes().enter(bytes, () -> {}); // polled on each tick
+      reservation = ofTopic.publishes().enter(bytes, () -> {}); // no callback; tick polls it
     }
   }
 
@@ -136,7 +137,7 @@ final class PublishReservation {
   }
 
   ProtocolException refusal(String why) {
-    end(); // fail only once; the connection may stay open for earlier publishes
+    end(); // stops further ticks, which would reject the publish again
     return new ProtocolException(publish.kind().failure(), publish.command() + " failed: " + why);
   }
 

@@ -60,9 +60,9 @@ final class Publishing {
   private static final int WINDOW_BYTES_MIN = 1 << 20;
 
   /**
-   * Ticks after which a publish to an unavailable partition is rejected, if a different
-   * deduplication key would select a different partition. This is longer than a partition takes to
-   * move or fail over.
+   * Ticks after which a publish is rejected if its deduplication key maps to an unavailable
+   * partition, so that the client can retry with another key. This is longer than a partition takes
+   * to move or fail over.
    */
   private static final int UNAVAILABLE_TICKS_MAX = 25;
 
@@ -93,7 +93,10 @@ final class Publishing {
   private int awaitedPartition;
   private int ticksHeld; // while waiting for a partition
 
-  /** The unavailable partition, if a different deduplication key could avoid it; otherwise null. */
+  /**
+   * The error for the blocked publish if its deduplication key alone selected the unavailable
+   * partition; otherwise null.
+   */
   private PartitionUnavailable unavailable;
 
   private long collectedBytes; // bytes that the collectors will add to unansweredBytes
@@ -154,7 +157,7 @@ final class Publishing {
     }
     Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
     if (verdict.kind() == Verdict.Kind.REFUSE) {
-      send(); // earlier publishes must be numbered before the failure, so they do not fail too
+      send(); // send earlier publishes first, or this rejection would fail them too
       refuse(command, Reason.RATE_LIMITED, verdict.reason());
       return;
     }

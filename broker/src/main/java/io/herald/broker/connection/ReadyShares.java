@@ -37,7 +37,10 @@ public final class ReadyShares {
   /** Ticks after which an unconfirmed ready count is resent. */
   private static final int TIMEOUT_TICKS = 100;
 
-  /** Ticks after which a partition is queried, because its messages may have timed out. */
+  /**
+   * Ticks of silence after which a partition is asked for its in-flight count, because its messages
+   * may have timed out.
+   */
   private static final int QUIET_TICKS = 10;
 
   private final Output output;
@@ -45,11 +48,11 @@ public final class ReadyShares {
   private final OverflowShare guaranteed = new OverflowShare();
   private Share overflow; // null if there is none
   private boolean isOneRequest;
-  private boolean isUneven; // shares favor busy partitions, and have not been evened out since
+  private boolean isUneven; // shares currently favor the busy partitions
   private int expected; // the number of partitions that should have joined
   private int graceTicks; // how much longer the overflow waits for the others to join
   private int readyCount;
-  private int first; // the share that is served first if there is not enough for all
+  private int first; // index of the partition served first if RDY is too low for all
 
   /** Sends ready counts to channels. */
   @FunctionalInterface
@@ -60,18 +63,18 @@ public final class ReadyShares {
 
   private static final class Share {
     final int partition;
-    int target; // the ready count it should have
-    int given; // the last ready count that was sent to it
-    int bound; // the most it may have in flight
-    int inFlight; // as of its last reply
+    int target; // the ready count that the partition should have
+    int given; // the last ready count sent to the partition
+    int bound; // the most messages that the partition may have in flight
+    int inFlight; // in-flight count in the partition's last reply
     int used; // the highest known in-flight count since the last tick
-    int usedBefore; // the same for the tick before
+    int usedBefore; // the value of used in the previous tick
     int unanswered;
-    int quietTicks; // since its last query or reply
-    boolean isAsked; // was queried; until then, it never reports waiting messages
+    int quietTicks; // ticks since the last query to or reply from the partition
+    boolean isAsked; // a reply was requested; only then is a backlog reported
     boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity
-    boolean isSettled; // had settlements since the last query
+    boolean isSettled; // a FIN, REQ or TOUCH was sent since the last query
 
     Share(int partition) {
       this.partition = partition;
@@ -86,8 +89,8 @@ public final class ReadyShares {
     }
 
     /**
-     * Whether to ask the partition how much capacity its settlements have freed, because another
-     * partition could use that capacity.
+     * Whether to ask this partition for its in-flight count, because FINs or REQs may have freed a
+     * part of the ready count that another partition could use.
      */
     boolean mayHaveFreed(int starvedCount) {
       return isSettled && unanswered == 0 && (isDraining() || starvedCount > (isStarved() ? 1 : 0));
@@ -105,7 +108,7 @@ public final class ReadyShares {
   /** Adds a partition, which has no ready count yet. */
   public void join(int partition) {
     if (partition == MessageId.OVERFLOW_PARTITION) {
-      for (Share share : shares) { // replies were ignored while there was only one partition
+      for (Share share : shares) { // query again: a lone partition's replies were ignored
         share.isAsked = false;
         share.isKnown = false;
       }
@@ -161,7 +164,7 @@ public final class ReadyShares {
 
   /** Handles RDY. */
   public void ready(int count) {
-    if (isReady() != (count > 0)) { // also tell partitions whose share is zero
+    if (isReady() != (count > 0)) { // RDY changes to or from 0; notify every partition
       shares.forEach(share -> share.isAsked = false);
     }
     readyCount = count;
@@ -229,7 +232,7 @@ public final class ReadyShares {
       return; // stale: a newer ready count has been sent
     }
     if (share.wants && !moreWaits && share.target > 0 && !share.equals(overflow)) {
-      first = (shares.indexOf(share) + 1) % normalCount(); // its turn is over
+      first = (shares.indexOf(share) + 1) % normalCount(); // no backlog left; serve the next
     }
     share.isKnown = true;
     share.wants = moreWaits;
@@ -239,7 +242,7 @@ public final class ReadyShares {
     if (starvedCount() > 0) {
       rebalance();
     } else {
-      apply(); // only a tick evens out the shares, to prevent flapping
+      apply(); // leave evening out the shares to the next tick, to prevent flapping
     }
   }
 
@@ -248,7 +251,7 @@ public final class ReadyShares {
     Share share = find(partition);
     if (share != null && !share.wants) {
       share.wants = true;
-      share.isSettled = true; // assumed to be full; the next query verifies that
+      share.isSettled = true; // assume its share is in use; the next query verifies that
       share.inFlight = Math.max(share.inFlight, share.given);
       share.used = Math.max(share.used, Math.max(1, share.given));
       rebalance();
@@ -278,8 +281,8 @@ public final class ReadyShares {
       share.usedBefore = share.used;
       share.used = share.inFlight;
     }
-    // End an unused overflow turn. The overflow's messages may be unreadable for now, which
-    // must not block the other partitions.
+    // Take back the overflow partition's guaranteed ready count if it is not using it. Its messages
+    // may be unreadable for now, which must not block the other partitions.
     if (overflow != null && overflow.wants && overflow.usedBefore < overflow.given) {
       guaranteed.forfeit();
     }
@@ -289,7 +292,9 @@ public final class ReadyShares {
     shares.forEach(share -> askAgain(share, isAnyStarved));
   }
 
-  /** Gives priority to the busy partitions that were not served. */
+  /**
+   * Moves the first partition that has a backlog but no ready count to the front of the rotation.
+   */
   private void rotate() {
     for (int n = 0; n < normalCount(); n++) {
       if (at(n).wants && at(n).given == 0) {
@@ -347,7 +352,7 @@ public final class ReadyShares {
     return graceTicks > 0 && shares.size() < expected;
   }
 
-  /** Computes all targets and applies them. */
+  /** Recomputes each partition's part of the ready count, and sends the changes to the channels. */
   private void rebalance() {
     int count = shares.size();
     int rest = readyCount;
@@ -358,7 +363,7 @@ public final class ReadyShares {
     }
     rest = shareAmongBusy(count, rest);
     isUneven = rest < readyCount || count < shares.size();
-    for (int n = 0; n < shares.size() && isUneven; n++) { // in-flight capacity cannot move
+    for (int n = 0; n < shares.size() && isUneven; n++) { // cover messages already in flight
       Share share = at(n);
       int held = Math.min(rest, Math.max(0, share.inFlight - share.target));
       share.target += n < count ? held : 0;
@@ -411,7 +416,10 @@ public final class ReadyShares {
     return n == normalCount() ? overflow : shares.get((first + n) % normalCount());
   }
 
-  /** Lowers shares immediately and raises others as far as the bounds allow. */
+  /**
+   * Moves each partition's ready count toward its target. Decreases are sent immediately. Increases
+   * are limited so that the messages in flight can never exceed the connection's ready count.
+   */
   private void apply() {
     if (isSingle()) {
       if (shares.get(0).given != readyCount) {

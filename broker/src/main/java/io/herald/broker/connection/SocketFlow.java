@@ -241,7 +241,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
       }
       bridge.receiveAgain(Unpooled.wrappedBuffer(upgrade.received()));
       if (isAvailable(fromSocket)) {
-        channel.read(); // the pending read did not go through the new layers
+        channel.read(); // read again, so that the new layers see the demand for input
       }
     }
 
@@ -292,7 +292,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
         pullIfWritable();
         return;
       } else if (!channel.isActive()) {
-        completeStage(); // the remaining input needs layers that can no longer be added
+        completeStage(); // closed before TLS or compression was set up; drop the input
         return;
       } else if (write instanceof Bytes output) {
         greet();
@@ -313,7 +313,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
           channel.eventLoop().schedule(() -> channel.close(), LINGER_MILLIS, MILLISECONDS);
       channel
           .closeFuture()
-          .addListener(closed -> linger.cancel(false)); // or the timer would keep this in memory
+          .addListener(closed -> linger.cancel(false)); // so the timer does not retain the flow
       completeStage();
     }
 
@@ -344,7 +344,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private final class Bridge extends ChannelInboundHandlerAdapter {
     private final Deque<ByteBuf> arrived = new ArrayDeque<>();
     private long arrivedBytes;
-    private long countedBytes; // see ClientMemory.recount
+    private long countedBytes; // bytes currently charged to ClientMemory
 
     /** The client has closed its output. */
     private boolean inputEnded;
@@ -475,7 +475,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     @Override
     public void userEventTriggered(ChannelHandlerContext context, Object event) {
       if (event == ChannelInputShutdownEvent.INSTANCE && isHandshaking(context)) {
-        // The handshake can never complete, and closing through TLS would wait for it.
+        // The client closed its output during the TLS handshake. Close the socket directly, because
+        // the TLS handler would wait for a handshake that can never complete.
         context.pipeline().firstContext().close();
       } else if (event == ChannelInputShutdownEvent.INSTANCE
           || event instanceof SslCloseCompletionEvent) {

@@ -58,7 +58,10 @@ public final class Subscription {
   /** The delay before retrying a rejected subscription. */
   private static final Backoff RETRY = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(4));
 
-  /** Number of immediate retries, because most moves take less than a second. */
+  /**
+   * How often a rejected subscription is retried without backoff after a partition has moved,
+   * because most moves take less than a second.
+   */
   private static final int QUICK_RETRIES = 10;
 
   /** The time after which an unconfirmed subscription is considered lost and retried. */
@@ -91,15 +94,15 @@ public final class Subscription {
   private final Deque<Run> unwritten = new ArrayDeque<>();
   private Link[] links = new Link[2]; // indexed by slotOf
   private int linkCount;
-  private int unsubscribed; // links without a channel
+  private int unsubscribed; // number of partitions that are waiting to be resubscribed
   private int retryInTicks; // 0 = nothing to retry
-  private int quickRetries; // remaining since the last partition move
-  private int slowRetries; // since all partitions were last subscribed
+  private int quickRetries; // retries without backoff left since the last partition move
+  private int slowRetries; // retries with backoff since all partitions were subscribed
   private int restarts;
   private boolean isStopped;
   private int nextReadyCount = NO_READY_COUNT; // the last RDY of the current chunk
   private long unacknowledgedBytes; // total across all links
-  private long unrequestedBytes; // the portion with no acknowledgment requested yet
+  private long unrequestedBytes; // unacknowledged, with no acknowledgment requested yet
 
   /** One partition's channel. */
   private static final class Link {
@@ -113,10 +116,10 @@ public final class Subscription {
 
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement has more than a ready count
-    long writtenBytes; // not reported to the channel yet
+    long writtenBytes; // bytes written to the socket but not yet reported to the channel
     long unrequestedBytes; // size of the commands since the last acknowledgment request
 
-    /** The bytes that each pending reply will acknowledge. */
+    /** For each acknowledgment requested from the channel, the size of the commands it covers. */
     final Deque<Long> requestedBytes = new ArrayDeque<>(1);
 
     Link(int partition, ActorRef<ChannelProtocol.Command> channel) {
@@ -234,8 +237,9 @@ public final class Subscription {
   }
 
   /**
-   * Whether to request acknowledgments, because enough commands are unacknowledged to be charged to
-   * {@link ClientMemory}, although the channels may have executed them already.
+   * Whether to ask the channels to acknowledge the commands sent so far. Above this size,
+   * unacknowledged commands are charged to {@link ClientMemory}, even if they were already
+   * executed.
    */
   private boolean needsAnswers() {
     return unrequestedBytes >= ClientMemory.SMALL_BYTES;
@@ -415,7 +419,8 @@ public final class Subscription {
   }
 
   /**
-   * Handles RDY. Only the last one in a chunk is applied, because each is sent to every partition.
+   * Handles RDY. Only the last RDY in a chunk of input is applied, because applying one sends a
+   * message to every partition.
    */
   void ready(int count) {
     nextReadyCount = count;
@@ -441,7 +446,7 @@ public final class Subscription {
   private void delivered(Deliver deliver) {
     Link link = link(deliver.partition());
     if (link == null || link.channel == null) {
-      return; // its channel has since stopped; the next one redelivers these messages
+      return; // the channel actor has stopped; its successor redelivers these messages
     }
     Run run = unwritten.peekLast();
     if (run == null || run.link != link) {

@@ -49,7 +49,7 @@ public final class TcpListener {
 
   /** Stops accepting connections. Existing connections stay open. */
   public CompletionStage<Void> unbind() {
-    if (!channel.isOpen()) { // its event loop, which completes the future, may have stopped
+    if (!channel.isOpen()) { // already closed; its event loop may be gone, so do not wait
       return CompletableFuture.completedFuture(null);
     }
     CompletableFuture<Void> unbound = new CompletableFuture<>();

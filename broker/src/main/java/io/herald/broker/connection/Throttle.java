@@ -34,12 +34,12 @@ final class Throttle {
 
   private boolean isStopping;
   private boolean isNew = true; // no limit has been applied to the connection yet
-  private long turnMillis; // above 0 while the first publish waits for its turn
+  private long turnMillis; // delay of the connection's first publish; 0 once it has ended
 
   /** The verdict on the latest publish; null if no limit has been applied to it. */
   private Verdict verdict;
 
-  private Demand held; // of the delayed publish; null until it is checked again
+  private Demand held; // the delayed publish's demand, cached on the first retry; else null
   private long heldBytes; // charged to heldBudget
   private int inputBytes; // the part of heldBytes for input buffered behind the publish
 

@@ -198,7 +198,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Sets the filters. Messages that were set aside are offered again.
+   * Sets the consumers' message filters. Messages that were waiting for a consumer with a matching
+   * filter are offered again.
    *
    * @param finishUnwanted whether messages that pass no filter are finished; otherwise, they wait
    */
@@ -222,8 +223,9 @@ public final class ChannelLedger {
   }
 
   /**
-   * Sets the ready count to 0 for a consumer whose whole ready count is assigned to other
-   * partitions. The consumer will raise the count here if messages are waiting in this partition.
+   * Sets a consumer's ready count in this partition to 0, because its connection has assigned the
+   * whole RDY count to other partitions. The connection raises the count again if messages are
+   * waiting in this partition.
    */
   public void readyElsewhere(long consumer) {
     dispatcher.ready(consumer, 0, true);
@@ -377,7 +379,7 @@ public final class ChannelLedger {
 
   /** Skips unread messages up to {@code upTo}, for any reason. */
   public void skipUnread(long upTo, Outcome why) {
-    if (upTo > messages.end()) { // if nothing is skipped, the parked span must stay open
+    if (upTo > messages.end()) { // an empty skip must not close the open span of parked messages
       recordRemoval(why, messages.end(), upTo);
       parked.close();
       newMessages.skip(upTo);
@@ -443,9 +445,9 @@ public final class ChannelLedger {
       return false;
     } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
         || messages.slots(slot).failures[UnfinishedMessages.index(slot)] > 0) {
-      // A failed delivery proves that the message was already due before the clock went back.
-      // The attempt count is no proof: recovery assumes one attempt for a message whose
-      // cancellation was lost.
+      // Deliver a message that has already failed once, even if it does not look due: it was
+      // due then, so the clock must have gone back. Check failures rather than attempts,
+      // because recovery can assume one attempt for a message that was never delivered.
       return true;
     }
     redeliveries.deferAsNew(offset, dueMillis);
@@ -779,7 +781,7 @@ public final class ChannelLedger {
     return unfinished;
   }
 
-  /** Records the outcome of the unfinished messages in a range, before they are removed. */
+  /** Records {@code why} for the unfinished messages in a range that is about to be removed. */
   private void recordRemoval(Outcome why, long from, long to) {
     long end = Math.min(to, readOffset());
     if (from < end) {
@@ -788,7 +790,8 @@ public final class ChannelLedger {
         changes.outcomes.add(why, at, 0);
       }
       for (DeferredSpan span : DeferredSpan.within(parked.spans(), from, end)) {
-        // Unless all offsets in the span are parked, consumers may have finished some of them.
+        // A span of parked (deferred) messages can also cover messages that consumers have
+        // finished. In that case, record the unspecific outcome ENDED for the whole span.
         boolean isSolid = !span.isEstimate() && span.count() == span.to() - span.from();
         changes.outcomes.add(
             isSolid ? why : Outcome.ENDED, OffsetRanges.of(span.from(), span.to()));
@@ -1023,7 +1026,7 @@ public final class ChannelLedger {
     return window.requeues;
   }
 
-  /** Number of messages that this ledger has finished because of sample rates or filters. */
+  /** Number of messages finished without delivery because of sample rates or filters. */
   public long unwantedCount() {
     return newMessages.unwantedCount;
   }

@@ -158,8 +158,9 @@ final class CursorChanges {
     }
     inProgress = drain(counters);
     if (inProgress != null && ledger.order.isOn()) {
-      // Number the flush, so that only its ack floor applies if an earlier flush is lost.
-      // Otherwise, it could finish a key's later messages while earlier ones are redelivered.
+      // Number each flush, so that recovery can detect a lost one and then apply only the ack
+      // floor of later flushes. Otherwise, a key's later messages could count as finished
+      // while its earlier ones are redelivered, which would break their order.
       inProgress = inProgress.numbered(++begunNumber, confirmedNumber);
     }
     return inProgress;
@@ -168,8 +169,9 @@ final class CursorChanges {
   private CursorAdvanced drain(Counters counters) {
     PendingMessages pending = changed.drain();
     if (!changed.isEmpty()) {
-      // Advance the stored read position only after all changed messages are stored. Recovery
-      // treats a message below that position as due unless the cursor lists its due time.
+      // More messages changed than fit in one flush, so keep the old read position for now.
+      // Recovery would deliver a deferred message early if the stored read position had
+      // passed it before its due time was stored.
       OffsetRanges none = OffsetRanges.EMPTY;
       return new CursorAdvanced(
           flushedFloor,
@@ -193,8 +195,8 @@ final class CursorChanges {
     OffsetRanges nowSkipped = skipped.drain(floor);
     boolean isNothingRetired = nowDead.isEmpty() && nowExpired.isEmpty() && nowSkipped.isEmpty();
     boolean isNothingListed = ranges.isEmpty() && pending.isEmpty() && parked.covered().isEmpty();
-    // Keys that wait for this flush need a write even if it is empty: only its confirmation
-    // releases them and makes the channel resume delivery.
+    // If ordering keys wait for this flush, write it even if it is empty. The next message
+    // of each key is delivered only when the write is confirmed.
     boolean isNeeded = !isNothingListed || !isNothingRetired || ledger.order.isStoring();
     if (isFlushedTo(floor, readTo) && !isNeeded) {
       return null;
@@ -265,12 +267,12 @@ final class CursorChanges {
     inProgress = null;
   }
 
-  /** Replaces a large buffer whose content is no longer needed. */
+  /** Returns a small new buffer in place of a large one whose content is no longer needed. */
   private static long[] emptied(long[] buffer) {
     return buffer.length > UnfinishedMessages.SMALL ? new long[UnfinishedMessages.SMALL] : buffer;
   }
 
-  /** Sorts starts and ends separately, which keeps disjoint ranges intact. */
+  /** Sorts disjoint ranges. They do not overlap, so starts and ends can be sorted separately. */
   private static OffsetRanges sorted(long[] starts, long[] ends, int count, long floor) {
     Arrays.sort(starts, 0, count);
     Arrays.sort(ends, 0, count);
@@ -468,7 +470,7 @@ final class CursorChanges {
    * stored yet.
    */
   static final class RetiredOffsets {
-    OffsetTally known; // excludes the fresh ranges in starts and ends
+    OffsetTally known; // excludes the ranges added since the last flush began
     private long knownCount; // cached, because the channel reports it after every event
     private OffsetRanges unstored = OffsetRanges.EMPTY; // offsets from a failed flush
     private long[] starts = new long[1];

@@ -30,7 +30,9 @@ public final class DedupWindow {
   private record First(long offset, long millis) {}
 
   /**
-   * Creates a window whose keys expire only while {@code mayExpire} accepts the window's length.
+   * Creates a window with fixed limits.
+   *
+   * @param mayExpire given the window's length in milliseconds, whether keys may currently expire
    */
   public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
     this(() -> windowMillis, () -> keysMax, mayExpire);
@@ -67,7 +69,7 @@ public final class DedupWindow {
   /** Adds a key whose first message has been stored. */
   public void add(DedupKey key, long offset, long millis) {
 
-    firsts.remove(key); // an expired entry may still exist; the new one must be the newest
+    firsts.remove(key); // remove any expired entry, so that the key moves to the end
     firsts.put(key, new First(offset, millis));
     peakSize = Math.max(peakSize, firsts.size());
     while (firsts.size() > keysMax()) {

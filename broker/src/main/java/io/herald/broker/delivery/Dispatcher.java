@@ -15,7 +15,7 @@ import java.util.function.BooleanSupplier;
  * consumer with the fewest in flight, and any other message goes to an idle consumer. A consumer's
  * capacity is its unused ready count, unless {@link SlowConsumers} limits it in an ordered channel.
  */
-@SuppressWarnings("EnumOrdinal") // the ordinal of Proximity only indexes the rings, nearest first
+@SuppressWarnings("EnumOrdinal") // Proximity ordinals only serve as array indexes
 final class Dispatcher {
   /**
    * A special filter mask: the message matches some filters, but every consumer with such a filter
@@ -53,7 +53,7 @@ final class Dispatcher {
 
   static final class ConsumerShare {
     final long id;
-    final int slot; // index in the dispatcher; identifies the consumer of in-flight messages
+    final int slot; // index in bySlot; each in-flight message records it
     final long msgTimeoutMillis;
     final int sampleRate; // percent; 0 = no sampling
     final Ring ring; // the consumers with the same proximity
@@ -61,7 +61,7 @@ final class Dispatcher {
     SlowConsumers.Client client;
     int filter; // filter number; 0 = none
     int readyCount; // RDY: the upper limit for inFlight
-    boolean isReadyElsewhere; // its whole ready count is assigned to other partitions
+    boolean isReadyElsewhere; // its whole RDY count is assigned to other partitions
     int limit = SlowConsumers.NO_LIMIT; // caps inFlight of a slow consumer
     int inFlight;
     boolean held; // whether its output buffer is full
@@ -87,8 +87,8 @@ final class Dispatcher {
     void drop(long offset);
 
     /**
-     * Sets aside a message that no consumer with capacity wants, so that others can overtake it;
-     * returns whether there was space for it.
+     * Sets aside a message whose matching consumers are all busy, so that later messages can
+     * overtake it. Returns false if no more messages can be set aside.
      */
     boolean setAside(long offset, long passed);
   }
@@ -132,7 +132,7 @@ final class Dispatcher {
     return bySlot[slot];
   }
 
-  /** The number of slots, including empty ones. */
+  /** The number of consumer slots, including empty ones. */
   int slotCount() {
     return bySlot.length;
   }
@@ -414,7 +414,7 @@ final class Dispatcher {
     }
   }
 
-  /** The next slot with capacity, wrapping around; -1 if there is none. */
+  /** The slot of the next consumer with capacity, wrapping around; -1 if there is none. */
   private int nextOpen(Ring ring, int from) {
     long[] open = ring.open;
     int start = from < bySlot.length ? from : 0;

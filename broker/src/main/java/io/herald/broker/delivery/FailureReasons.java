@@ -53,7 +53,7 @@ final class FailureReasons {
     Report removed = byOffset.isEmpty() ? null : byOffset.remove(offset);
     if (removed != null) {
       heapBytes -= heapBytes(removed);
-      byOffset = byOffset.isEmpty() ? new HashMap<>() : byOffset; // maps never shrink
+      byOffset = byOffset.isEmpty() ? new HashMap<>() : byOffset; // frees the hash table
     }
   }
 

@@ -39,7 +39,7 @@ final class InFlightWindow {
   long requeues;
   long finishes;
 
-  /** Creates the window. Uses only ledger components that have already been initialized. */
+  /** Called from the ledger's constructor, after the fields read here have been assigned. */
   InFlightWindow(ChannelLedger ledger) {
     this.limits = ledger.limits;
     this.messages = ledger.messages;

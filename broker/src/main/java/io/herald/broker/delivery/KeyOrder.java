@@ -67,8 +67,9 @@ public final class KeyOrder {
   private static final int UNSTORED_MAX = 4096;
 
   /**
-   * The maximum size of {@code passed}. Beyond it, the set is discarded, and the remaining
-   * recovered messages are treated as never delivered.
+   * The maximum number of keys in {@code passed}, the set of keys released since recovery. If it
+   * grows larger, the set is discarded, and recovered messages whose keys have not been reread yet
+   * are assumed to have had no delivery attempts.
    */
   static final int PASSED_MAX = 65_536;
 
@@ -86,15 +87,15 @@ public final class KeyOrder {
   final OffsetSet waiting = new OffsetSet(); // unfinished messages without a slot
   private final OffsetSet unknown = new OffsetSet();
   private final KeyTable keys = new KeyTable(waiting);
-  private List<KeyLine> unstored = new ArrayList<>(); // finished since the last flush began
-  private List<KeyLine> storing = new ArrayList<>(); // finished in the flush in progress
-  private int awaited; // keys in these two lists that have a waiting message
+  private List<KeyLine> unstored = new ArrayList<>(); // keys that wait for the next flush
+  private List<KeyLine> storing = new ArrayList<>(); // keys that wait for the current flush
+  private int awaited; // number of keys in unstored and storing that have a message queued
   private Order rule;
   private boolean isOn;
   private LongUnaryOperator hashes = offset -> 1;
   private boolean hasMemory = true;
-  private long stoppedAt = -1; // the unread offset at which the queues were full; -1 = none
-  private long postponedTo; // unknown messages below this are unreadable, or follow one that is
+  private long stoppedAt = -1; // offset at which full key queues stopped reading; -1 = none
+  private long postponedTo; // rereading keys resumes here, after skipping unreadable messages
   private long recoveredTo; // the read position at recovery
 
   /**
@@ -103,7 +104,7 @@ public final class KeyOrder {
    */
   private Set<Long> passed;
 
-  /** Creates an instance. Uses only ledger components that have already been initialized. */
+  /** Called from the ledger's constructor, after the fields read here have been assigned. */
   KeyOrder(ChannelLedger ledger, Order rule) {
     this.ledger = ledger;
     this.messages = ledger.messages;
@@ -267,9 +268,9 @@ public final class KeyOrder {
   }
 
   /**
-   * The consumer capacity that is reserved for messages already read, and so is unavailable to
-   * unread ones. Without this reserve, a channel would read its whole backlog into the key queues
-   * while the keys wait for a flush.
+   * The consumer capacity reserved for messages that have been read and will soon be deliverable.
+   * Unread messages may not use it. Otherwise, idle consumers would make the channel read its whole
+   * backlog into the key queues while the keys wait for a cursor flush.
    */
   int reserved() {
     return isOn ? awaited + redeliveries.untriedQueued() : 0;
@@ -285,8 +286,8 @@ public final class KeyOrder {
     if (!unknown.contains(offset)) {
       KeyLine key = keys.of(offset);
       long hash = key == null ? hash(offset) : NO_KEY;
-      // A message with a key is missing from the table only if it was parked before the
-      // ordering setting changed. Add it now.
+      // Register the message's key if it is not tracked yet. This happens only for a deferred
+      // message that was parked in the log before the ordering setting changed.
       key = hash == NO_KEY ? key : join(hash, offset, true);
       if (key == null || key.active == offset) {
         return true;
@@ -305,7 +306,7 @@ public final class KeyOrder {
     return key;
   }
 
-  /** Whether other messages may have to wait for this message, which must have a slot. */
+  /** Whether later messages may have to wait for this one, which must have a slot in the ledger. */
   boolean isOrdered(long offset) {
     return isOn && (keys.of(offset) != null || unknown.contains(offset));
   }
@@ -323,8 +324,9 @@ public final class KeyOrder {
   }
 
   /**
-   * Releases the key of a message that expires without having been delivered. Waiting for a flush
-   * could keep a busy key from ever reaching a message that has not expired.
+   * Releases the key of a message that expired before its first delivery, without waiting for a
+   * cursor flush. At one flush per expired message, a busy key might never catch up to the messages
+   * that have not expired.
    */
   void expiresUndelivered(long offset) {
     if (isOn) {
@@ -383,17 +385,17 @@ public final class KeyOrder {
 
   // ---- flushes
 
-  /** The number of messages that wait only for a flush. */
+  /** The number of messages that wait only for the FIN of their predecessor to be stored. */
   int awaitedCount() {
     return awaited;
   }
 
-  /** Whether keys wait for the next flush. */
+  /** Whether any ordering keys stay locked until the next cursor flush is stored. */
   boolean hasUnstored() {
     return !unstored.isEmpty();
   }
 
-  /** Whether keys wait for the flush in progress. */
+  /** Whether any ordering keys stay locked until the cursor flush in progress is stored. */
   boolean isStoring() {
     return !storing.isEmpty();
   }
@@ -502,14 +504,15 @@ public final class KeyOrder {
         continue;
       } else if (state == FINISHED && !waiting.contains(offset)) {
         if (hash != NO_KEY
-            && keys.withHash(hash) == null) { // finished meanwhile, and possibly not stored yet
+            && keys.withHash(hash) == null) { // already finished, but the FIN may not be stored
           keys.add(hash, offset);
           finished(offset);
         }
         continue;
       }
       if (hash == NO_KEY || join(hash, offset, state != FINISHED).active == offset) {
-        // Before a crash, only the first message of each key can have been delivered.
+        // Assume an earlier delivery attempt only for the first recovered message of each key,
+        // because ordering kept the later ones from being delivered before the restart.
         boolean isFirst = passed != null && !passed.contains(hash) && offset < recoveredTo;
         (isFirst ? delivered : untried).add(offset);
       }
@@ -621,9 +624,9 @@ public final class KeyOrder {
   }
 
   /**
-   * Finishes the messages at these offsets that have no slot, and returns the others in the order
-   * in which the caller must finish them. Queued messages come first, because finishing their key's
-   * active message would activate them.
+   * Finishes the messages at these offsets that have no slot in the ledger. Returns {@code slotted}
+   * in the order in which the caller must finish them: each key's active message comes last,
+   * because finishing it would release the next queued message for delivery.
    */
   long[] remove(OffsetRanges offsets, long[] slotted) {
     for (int range = 0; range < offsets.rangeCount(); range++) {
@@ -645,7 +648,7 @@ public final class KeyOrder {
         .toArray();
   }
 
-  /** Drops the messages below an offset; call this while they still have their slots. */
+  /** Drops the messages below an offset. Call this before the ledger frees their slots. */
   void removeBelow(long floor) {
     int before = waiting.size();
     waiting.removeBelow(floor);

@@ -46,7 +46,7 @@ final class KeyTable {
     return byHash.get(hash);
   }
 
-  /** The key of a message that has a slot, or null. */
+  /** The ordering key of a message that has a slot in the ledger; null if it has none. */
   KeyLine of(long offset) {
     return byOffset.get(offset);
   }
@@ -70,7 +70,7 @@ final class KeyTable {
     }
   }
 
-  /** Removes a message that had a slot; returns its key, or null if it had none. */
+  /** Removes a message from the index by offset; returns its key, or null if it was not indexed. */
   KeyLine forget(long offset) {
     return byOffset.remove(offset);
   }

@@ -67,7 +67,7 @@ public final class LedgerView {
     return ledger.changes.expired.contains(offset) ? MessageState.EXPIRED : MessageState.FINISHED;
   }
 
-  /** How a message in the state {@link Place#FINISHED} ended. */
+  /** The outcome of a message in the state {@link Place#FINISHED}, such as filtered or skipped. */
   public Ending ending(long offset) {
     CursorChanges changes = ledger.changes;
     Ending recorded = changes.outcomes.of(offset);
@@ -107,7 +107,7 @@ public final class LedgerView {
     return both;
   }
 
-  /** The totals of ordered delivery, in constant time. */
+  /** Statistics of ordered delivery, computed in constant time. */
   public Ordering ordering() {
     return ledger.order.totals();
   }
@@ -126,9 +126,9 @@ public final class LedgerView {
   }
 
   /**
-   * The part of a channel's depth that more consumers could not reduce; 0 unless a key is blocked.
-   * This is a constant-time estimate: it also counts the messages queued for keys that are merely
-   * busy, except for one message per key.
+   * How many messages in the channel's depth could not be delivered even with more consumers; 0
+   * unless a failed message blocks its key. This constant-time estimate also includes the messages
+   * queued behind an in-flight message, except for the next one of each key.
    */
   public long blockedDepth(long depth) {
     return ledger.order.blockedDepth(depth);

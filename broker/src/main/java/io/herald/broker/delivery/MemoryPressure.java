@@ -19,8 +19,8 @@ public enum MemoryPressure {
   EXCEEDED(4, 4);
 
   /**
-   * Maximum number of messages deferred by REQ; applies separately to deferred publishes that are
-   * loaded from the log.
+   * Maximum number of messages deferred by REQ. The same limit applies separately to messages that
+   * were published as deferred and have been loaded from the log into memory.
    */
   final int deferredMax;
 

@@ -40,7 +40,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private long unkeyedCount;
   long unwantedCount;
 
-  /** Creates an instance. Uses only ledger components that have already been initialized. */
+  /** Called from the ledger's constructor, after the fields read here have been assigned. */
   NewMessages(ChannelLedger ledger, CursorState recovered) {
     this.limits = ledger.limits;
     this.messages = ledger.messages;
@@ -174,7 +174,7 @@ final class NewMessages implements Dispatcher.Allotment {
     long hash = order.hash(offset);
     boolean hasKey = hash != KeyOrder.NO_KEY;
     if (due != storedDue || hasKey) {
-      parked.close(); // otherwise its stored due time would make it a member of the open span
+      parked.close(); // so that the growing span of parked messages cannot include it
     }
     if (!hasKey && parked.park(offset, due, now)) {
       countIfUnkeyed(hash);

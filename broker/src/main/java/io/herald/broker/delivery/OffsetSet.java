@@ -107,7 +107,7 @@ final class OffsetSet {
   void removeBelow(long floor) {
     while (first() < floor) {
       Chunk chunk = chunks.firstEntry().getValue();
-      remove(chunk.at(chunk.ceiling(floor) - 1)); // from the end, which moves the fewest bytes
+      remove(chunk.at(chunk.ceiling(floor) - 1)); // backwards, to copy less
     }
   }
 

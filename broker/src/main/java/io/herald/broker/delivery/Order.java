@@ -17,7 +17,10 @@ public record Order(OrderBy by, boolean waitsForFlush, boolean blocksOnFailure) 
   /** The default for the channels of an ordered topic. */
   public static final Order PARTITION = new Order(OrderBy.PARTITION, false, false);
 
-  /** Whether reading past a waiting message can find one with another key. */
+  /**
+   * Whether it is useful to read past a message that waits for its key. It is not if the whole
+   * partition is ordered, because all messages then share one key.
+   */
   boolean readsAhead() {
     return by.kind() != OrderBy.Kind.PARTITION;
   }

@@ -22,7 +22,9 @@ public final class Outcomes {
 
   /** How a message ended. If several outcomes are recorded for it, the one declared first wins. */
   public enum Outcome {
-    /** Finished at the attempt count at which the client's library discards messages by default. */
+    /**
+     * Finished after so many attempts that the client library probably discarded it unprocessed.
+     */
     GAVE_UP,
     CANCELED,
     /** A dead letter that was sent back to its channel. */

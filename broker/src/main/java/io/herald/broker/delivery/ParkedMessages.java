@@ -35,18 +35,18 @@ import java.util.stream.IntStream;
  * its line must stay above every message that it does not include.
  */
 public final class ParkedMessages {
-  /** A span is read this long before its first message is due. */
+  /** How early a span of parked messages is read from the log, before its first one is due. */
   static final long LEAD_MILLIS = 1_000;
 
   /**
-   * A scan loads the messages due within this fraction (1/n) of the span's remaining time, if
-   * memory allows.
+   * If memory allows, a scan preloads the parked messages that are due within 1/n of the time until
+   * the last message of their span is due. This constant is n.
    */
   private static final int HORIZON_PARTS = 8;
 
   private static final long HORIZON_MIN_MILLIS = 10_000;
 
-  /** A scan is worthwhile if it can load this many messages. */
+  /** Parked messages are preloaded from the log only if this many of them fit in memory. */
   private static final int LOAD_MIN = 256;
 
   /** Heap size of a span, including its entries in the indexes and in the stored cursor. */
@@ -72,13 +72,13 @@ public final class ParkedMessages {
   private long dueCount; // messages in the spans whose messages are all due
   private long cancelledRanges;
   private DeferredSpan open; // the last span, while it may grow; otherwise null
-  private DeferredSpan added; // added to the open span in the current offer; null = nothing
+  private DeferredSpan added; // what the current batch adds to the open span; null = nothing
   private long outsideDueMillis; // latest due time of any message not parked in the open span
   private long checkedMillis; // when scans were last considered
   private Scan scan; // null = no scan in progress, or its result is invalid
   private OffsetRanges unstored = OffsetRanges.EMPTY;
 
-  /** Creates an instance. Uses only ledger components that have already been initialized. */
+  /** Called from the ledger's constructor, after the fields read here have been assigned. */
   ParkedMessages(ChannelLedger ledger, List<DeferredSpan> recovered) {
     this.limits = ledger.limits.parking();
     this.messages = ledger.messages;
@@ -136,8 +136,8 @@ public final class ParkedMessages {
   // ---- parking
 
   /**
-   * Called at the start of {@link ChannelLedger#offer}. Messages due no later than the returned
-   * time may be read without calling {@link #park}.
+   * Called at the start of {@link ChannelLedger#offer}. Returns a cutoff time, at most {@code
+   * dueMillis}: the caller must pass every deferred message that is due after it to {@link #park}.
    */
   long passUpTo(long dueMillis) {
     if (open == null) {
@@ -148,7 +148,10 @@ public final class ParkedMessages {
     return passed;
   }
 
-  /** Parks the next unread message, unless it is due or fits in memory. */
+  /**
+   * Parks the next unread message, which leaves it in the log until it is due. Returns false if the
+   * caller must handle the message instead, because it is already due or fits in memory.
+   */
   boolean park(long offset, long due, long now) {
     MemoryPressure pressure = redeliveries.pressure;
     if (open != null && offset - open.from() >= limits.spanOffsets() && !pressure.isSevere()) {
@@ -196,7 +199,10 @@ public final class ParkedMessages {
     replace(open, grown);
   }
 
-  /** Closes the open span; required before a message is skipped without checking its due time. */
+  /**
+   * Stops adding messages to the newest span. Call this before skipping a message without checking
+   * its due time, or the span could grow over that message and treat it as parked.
+   */
   void close() {
     offered();
     open = null;
@@ -307,7 +313,7 @@ public final class ParkedMessages {
     byDue.addAll(spans.subMap(from, to).values());
   }
 
-  /** Whether messages are known to be due, and can be loaded. */
+  /** Whether any parked messages are known to be due and can be loaded from the log. */
   public boolean isAnyDeliverable(long nowMillis) {
     return dueCount(nowMillis) > 0 && !byDue.isEmpty() && byDue.first().dueMillis() <= nowMillis;
   }
@@ -337,7 +343,7 @@ public final class ParkedMessages {
     DeferredSpan current = spans.get(done.span.from());
     DeferredSpan rest = done.rest;
     if (isOpen(current) && !current.cancelled().isEmpty()) {
-      open = null; // otherwise it could regrow over the cancelled messages discarded here
+      open = null; // stop growing: cancellations past its new end are dropped below
     }
     replace(current, rest == null ? null : withCancelled(rest, current.cancelled()));
     return missing;
@@ -405,7 +411,7 @@ public final class ParkedMessages {
         replace(span, span.within(floor, Long.MAX_VALUE));
       } else {
         open = isOpen(span) ? null : open;
-        remove(span); // the stored ack floor implies the removal
+        remove(span); // no need to store this: the stored ack floor passes the span
       }
     }
     unstored = unstored.within(floor, Long.MAX_VALUE);
@@ -466,7 +472,7 @@ public final class ParkedMessages {
     unstored(OffsetRanges.of(span.from(), span.to()));
   }
 
-  /** Includes the state of these offsets in the next flush. */
+  /** Marks the parked messages at these offsets as changed, so that the next flush stores them. */
   void unstored(OffsetRanges offsets) {
     unstored = unstored.union(offsets);
   }
@@ -514,8 +520,8 @@ public final class ParkedMessages {
     private long foundCount;
 
     /**
-     * Creates a scan that collects up to {@code max} messages that are due soon, or up to {@code
-     * aheadMax} that are due by the horizon.
+     * Creates a scan that loads up to {@code max} messages due by {@code soonMillis}. It also loads
+     * messages due by {@code horizonMillis}, as long as the total does not exceed {@code aheadMax}.
      */
     private Scan(DeferredSpan span, long soonMillis, int max, long horizonMillis, int aheadMax) {
       this.span = span;

@@ -38,7 +38,7 @@ public final class PendingDeadLetters {
   private final CursorChanges changes;
   private final LongPredicate blocks;
   private final RequeuedQueue queue = new RequeuedQueue();
-  private final RequeuedQueue unreadable = new RequeuedQueue(); // taken, and not put back yet
+  private final RequeuedQueue unreadable = new RequeuedQueue(); // set aside after a read failure
   private final FailureReasons reasons = new FailureReasons(); // for queued or blocked messages
   private final FailureReasons reports = new FailureReasons(); // of in-flight messages
   private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // offset -> consumer ID
@@ -125,7 +125,7 @@ public final class PendingDeadLetters {
 
   void forgetReason(long offset) {
     reasons.remove(offset);
-    reports.remove(offset); // otherwise it could match a later delivery with the same count
+    reports.remove(offset); // a redelivery could reuse the attempt count that identifies it
   }
 
   /** Whether any message has a failure reason. Reasons are kept only in memory. */
@@ -238,7 +238,10 @@ public final class PendingDeadLetters {
     return taken;
   }
 
-  /** Whether a taken message still exists; the channel may have been emptied in the meantime. */
+  /**
+   * Whether a message from {@link #take} is still being dead-lettered. The channel may have been
+   * emptied in the meantime.
+   */
   public boolean isInProgress(long offset) {
     return messages.state(messages.find(offset)) == DEAD_LETTERING;
   }

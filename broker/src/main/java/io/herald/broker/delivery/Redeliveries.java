@@ -52,8 +52,9 @@ final class Redeliveries {
   static final int WAITING_MAX = 1_000_000;
 
   /**
-   * Recovery creates at most this many slots for unfinished messages that have no entry in the
-   * cursor's pending list.
+   * The maximum number of unfinished messages that get a slot in the ledger during recovery; the
+   * rest are tracked only by offset. Messages whose attempts or due time are stored always get a
+   * slot.
    */
   private static final int RECOVERED_MAX = UnfinishedMessages.RING_MAX;
 
@@ -85,8 +86,8 @@ final class Redeliveries {
   private long delayMaxMillis = Long.MAX_VALUE;
   private long owed; // how many other messages must be delivered before the next failed one
   private long readMillis; // publish time of the newest offered message
-  private boolean isTurnOfNew; // with filters, new messages and redeliveries alternate
-  private boolean newStuck; // new messages could not use the capacity at the last offer
+  private boolean isTurnOfNew; // with filters, new messages and redeliveries take turns
+  private boolean newStuck; // the last offer of new messages left consumer capacity unused
 
   Redeliveries(UnfinishedMessages messages, PendingDeadLetters deadLetters, Dispatcher dispatcher) {
     this.messages = messages;
@@ -140,7 +141,8 @@ final class Redeliveries {
   }
 
   /**
-   * How many new messages the node's memory allows; deferred messages do not reduce this number.
+   * How many more new messages the channel may accept under the current memory pressure. Deferred
+   * messages do not count toward this limit.
    */
   int roomForNew() {
     return pressure.activeMax - (messages.count() - messages.count(DEFERRED));
@@ -184,8 +186,8 @@ final class Redeliveries {
   }
 
   /**
-   * Whether fewer than {@code count / 2} never-delivered messages are queued, and there is room to
-   * set more aside.
+   * Whether more parked messages should be loaded: fewer than {@code count / 2} messages are queued
+   * for their first delivery, and there is room for more messages that no filter currently matches.
    */
   boolean needsUntried(int count) {
     return 2 * untried.queue.size() < count
@@ -355,14 +357,14 @@ final class Redeliveries {
   }
 
   /**
-   * Returns the due time, or the current time if the due time must have come from an incorrect
-   * clock.
+   * Returns {@code due}, or {@code now} if {@code due} is further ahead than the maximum delay.
+   * Such a due time must have come from an incorrect clock.
    */
   long capped(long due, long now) {
     return due - now > delayMaxMillis ? now : due;
   }
 
-  /** Defers a message as if it were new. */
+  /** Defers a message and resets its attempt and failure counts. */
   void deferAsNew(long offset, long due) {
     messages.replace(messages.find(offset), DEFERRED, 0, -1, due, 0);
     defer(offset, due);
@@ -388,7 +390,11 @@ final class Redeliveries {
     owed += attempts > 1 ? OTHERS_PER_FAILURE : 0;
   }
 
-  /** Records an offer of new messages. If they cannot use the capacity, redeliveries may. */
+  /**
+   * Records the result of offering new messages to the consumers.
+   *
+   * @param areStuck whether new messages left consumer capacity unused, which redeliveries may take
+   */
   void newOffered(int delivered, boolean areStuck, long publishedMillis) {
     paid(delivered);
     isTurnOfNew &= delivered == 0;
@@ -400,7 +406,7 @@ final class Redeliveries {
     owed = Math.max(0, owed - deliveries);
   }
 
-  /** Whether capacity was reserved for new messages that cannot use it. */
+  /** Whether queued redeliveries could use consumer capacity that new messages left unused. */
   boolean hasUnusedCapacity(int capacity) {
     return newStuck && capacity > 0 && (hasFailed() || hasUntried());
   }
@@ -435,7 +441,7 @@ final class Redeliveries {
     return fetching(fill(wanted, max, newWait, now));
   }
 
-  /** Adds the messages that are next in line. */
+  /** Extends {@code taken} with the next queued messages, up to a total of {@code max}. */
   private long[] fill(long[] taken, int max, boolean newWait, long now) {
     int most = Math.max(taken.length, Math.min(max, taken.length + queued()));
     long[] filled = Arrays.copyOf(taken, most);
@@ -520,7 +526,7 @@ final class Redeliveries {
     line(offset).aside.add(offset, passed);
   }
 
-  /** Resets the balance between new and failed messages, because a seek has moved the channel. */
+  /** Resets the state that shares deliveries between new and failed messages, after a seek. */
   void restarted() {
     owed = 0;
     readMillis = 0;

@@ -27,15 +27,15 @@ final class SlowConsumers {
   private static final long RESOLUTION_MILLIS = 20;
 
   /**
-   * How long messages wait for a faster consumer before a slow one gets them. The faster consumer
-   * can gain capacity through a FIN, its next HTTP request, or by moving its ready count from
-   * another partition.
+   * How long messages wait for a faster consumer to have capacity before a slow consumer gets them.
+   * The faster consumer can gain capacity through a FIN, its next HTTP request, or by moving its
+   * ready count from another partition.
    */
   private static final long ROOM_MILLIS = 250;
 
   /**
-   * Spaces out the probe messages sent to a slow consumer, so that on average they delay only one
-   * in this many of the keys in flight.
+   * A slow consumer gets an occasional probe message, which tests whether it has recovered. Probes
+   * are spaced so that, on average, they make up only one in this many of the messages in flight.
    */
   private static final int PROBE_FACTOR = 16;
 
@@ -50,7 +50,7 @@ final class SlowConsumers {
     private long changedMillis; // when a delivery last ended, or the client became busy
     private boolean hasTimedOut; // a message timed out, and there was no response since
     private boolean isSlow;
-    private boolean wasLate; // the last message was slow, and no probe is due
+    private boolean wasLate; // its last message was slow, and it is too early to retest it
 
     /**
      * When this client last had a timeout, or last sent {@value #SAMPLES} REQs in a row; 0 after a
@@ -87,7 +87,7 @@ final class SlowConsumers {
       for (long latency : latencies) {
         shortest = Math.min(shortest, latency);
       }
-      // After a timeout, any consumer that responds in time is faster.
+      // Inflate the latency after a timeout, so that any responsive consumer counts as faster.
       return hasTimedOut ? SLOW_FACTOR * latest() : shortest;
     }
 
@@ -211,7 +211,8 @@ final class SlowConsumers {
       client.wasLate = client.latest() > usualMax && !isProbeDue;
       hasChanged |= isSlow != client.isSlow;
       client.isSlow = isSlow;
-      // An unmeasured consumer may belong to the same process in which a message just timed out.
+      // While failed messages wait for redelivery, also limit a consumer that has not finished a
+      // message yet. It may be a new connection from the same process that just timed out.
       boolean isUnproven = client.samples == 0 && other != null && isAnyFailedWaiting;
       int limit =
           (isSlow || isUnproven) && dispatcher.isOrdered
@@ -224,8 +225,8 @@ final class SlowConsumers {
   }
 
   /**
-   * For each filter, the lowest {@link Client#longest} latency among the consumers that could take
-   * over a key.
+   * For each filter, the latency of the fastest healthy, ready consumer, as measured by {@link
+   * Client#longest}. Other consumers with that filter are compared with it.
    */
   private Map<Integer, Long> fastestByFilter(Collection<ConsumerShare> consumers, boolean orNew) {
     Map<Integer, Long> fastest = new HashMap<>();

@@ -74,7 +74,9 @@ final class UnfinishedMessages {
     return offset;
   }
 
-  /** The offset below which all unfinished messages are stragglers. */
+  /**
+   * The first offset in the ring buffer; unfinished messages below it are in {@code stragglers}.
+   */
   long recent() {
     trimRing();
     return ringBase;
@@ -208,7 +210,7 @@ final class UnfinishedMessages {
     return capacity > SMALL && size < capacity / 8;
   }
 
-  /** Adds all messages up to {@code offset} as finished. */
+  /** Advances the read position to {@code offset}, and treats the skipped messages as finished. */
   void skipTo(long offset) {
     if (offset <= end) {
       return;
@@ -330,8 +332,8 @@ final class UnfinishedMessages {
     final char[] attempts; // number of deliveries
     final char[] failures; // deliveries that were requeued, timed out or abandoned
     final int[] consumer; // in flight: the consumer's slot; spent or blocked: the reason code
-    final long[] time; // in flight: the deadline; otherwise the due time of its last delay, or 0
-    final long[] delivered; // in flight: delivery time, which limits TOUCH; later: when it ended
+    final long[] time; // in flight: the timeout deadline; else the last due time, or 0
+    final long[] delivered; // start of the current delivery, or end of the last one
 
     MessageSlots(int capacity) {
       state = new byte[capacity];
@@ -484,7 +486,7 @@ final class UnfinishedMessages {
     }
 
     void forEach(SlotVisitor visitor) {
-      long[] visitedOffsets = offsets; // the visitor may replace the fields through clear()
+      long[] visitedOffsets = offsets; // copied, because the visitor may trigger clear()
       MessageSlots visited = slots;
       int end = tail;
       for (int i = head; i < end; i++) {

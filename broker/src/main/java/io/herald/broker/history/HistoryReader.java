@@ -43,10 +43,10 @@ public final class HistoryReader {
   private static final String SCAN_DISPATCHER = "herald.scan-dispatcher";
 
   /**
-   * Works around a bug in Akka 2.8. As a shortcut, it passes an element straight through several
-   * stages, and then fails to notice a stage that completes right after another. The stream's actor
-   * would leak, along with its last batch. Fuzzing mode is the only public switch that disables the
-   * shortcut. It also randomizes the order of events, but any order is valid for a stream.
+   * Works around a bug in Akka 2.8 that leaks a stream's actor, along with its last batch. Akka has
+   * an optimization that passes an element straight through several stages, and it then misses a
+   * stage that completes right after another. Fuzzing mode is the only public switch that disables
+   * this optimization. It also randomizes the order of events, but any order is valid for a stream.
    */
   private static final Attributes ENDS_RELIABLY = ActorAttributes.fuzzingMode(true);
 
@@ -109,8 +109,8 @@ public final class HistoryReader {
           open == null
               ? unlessRefused(location, () -> memory.reserve(location)).thenCompose(this::open)
               : open.pull();
-      // Keep the stream's memory reserved until the scheduler runs this topic. Otherwise,
-      // results would pile up in mailboxes.
+      // Complete the pull on the fair scheduler, so that the read's memory stays reserved until
+      // this topic gets its turn to run. Otherwise, read results would pile up in mailboxes.
       return pulled
           .whenCompleteAsync(
               (group, failure) -> pulled(failure == null ? group : Optional.empty()),

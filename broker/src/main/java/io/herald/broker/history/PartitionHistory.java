@@ -62,8 +62,8 @@ public final class PartitionHistory {
   }
 
   /**
-   * The offset of the message that is preceded by the given number of messages, including deleted
-   * ones.
+   * Converts a message count to an offset: the offset that follows the partition's first {@code
+   * messages} messages, including deleted ones.
    */
   public long offsetAfter(long messages) {
     return manifest.restores().advance(manifest.firstOffset(), messages);
@@ -105,8 +105,8 @@ public final class PartitionHistory {
   }
 
   /**
-   * Treats a lost archive object as an empty result. Seeking must work without the object, because
-   * a seek is how a channel gets past it.
+   * Treats a lost archive object as an empty result instead of an error. A seek must still succeed,
+   * because seeking is one way to move a channel past the lost messages.
    */
   private static CompletionStage<OptionalLong> emptyIfObjectIsLost(Throwable failure) {
     return NodeArchive.causeOf(failure)
@@ -199,7 +199,10 @@ public final class PartitionHistory {
     return 0;
   }
 
-  /** Searches the last segment that starts before {@code nanos}. */
+  /**
+   * Finds the first offset published at or after {@code nanos} in a segment that starts before that
+   * time; the segment's end offset if there is none.
+   */
   private CompletionStage<Long> firstFrom(Segment segment, long nanos) {
     OffsetIndex index = segment.index();
     return lastBefore(
@@ -214,12 +217,15 @@ public final class PartitionHistory {
             found -> found.map(batch -> firstFrom(batch, nanos)).orElse(segment.endOffset()));
   }
 
-  /** Searches a batch, whose messages are one nanosecond apart. */
+  /** Finds the offset for a time within a batch, whose timestamps are one nanosecond apart. */
   private static long firstFrom(MessageBatch batch, long nanos) {
     return batch.baseOffset() + Math.max(0, nanos - firstNanos(batch));
   }
 
-  /** The last index whose batch was published before that time, or {@code low} - 1. */
+  /**
+   * Binary search for the last index in {@code [low, high)} whose batch was published before {@code
+   * nanos}; {@code low} - 1 if there is none.
+   */
   private static CompletionStage<Integer> lastBefore(
       long nanos, IntFunction<CompletionStage<Optional<MessageBatch>>> places, int low, int high) {
     if (low == high) {

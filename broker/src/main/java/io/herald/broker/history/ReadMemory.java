@@ -34,9 +34,9 @@ final class ReadMemory {
   private final HeapBudget budget;
   private final WaitQueue line;
 
-  // These two queues limit concurrency rather than memory. Scans are slow and the archive may
-  // hang, so each kind gets at most half of the streams. Such a read must pass its own queue
-  // before it joins the common one.
+  // These two queues limit concurrency rather than memory. Client scans are slow and archive
+  // reads may hang, so each kind gets at most half of the read streams. Such a read waits in
+  // its own queue first, and then in the main queue for memory.
   private final WaitQueue clientScans;
   private final WaitQueue archiveReads;
 
@@ -52,7 +52,7 @@ final class ReadMemory {
   ReadMemory(HeapBudget budget) {
     this.budget = budget;
     this.line = budget.line(budget.bytesMax());
-    long half = budget.bytesMax() / 2; // the queue always admits at least one read
+    long half = budget.bytesMax() / 2; // even if this is tiny, one read is admitted
     this.archiveReads = new HeapBudget("archive reads", half).line(half);
     this.clientScans = new HeapBudget("client scans", half).line(half);
     this.starter = NodeRuntime.current().pool("herald-reads", 1);
@@ -87,8 +87,8 @@ final class ReadMemory {
   }
 
   /**
-   * Joins the common queue. The {@code slot} in the archive queue is released together with the
-   * memory, or when the read is rejected.
+   * Waits for memory on behalf of an archive read that already has a {@code slot} among the
+   * concurrent archive reads. The slot is released with the memory, or when the read is rejected.
    */
   private CompletionStage<Permit> enterWith(Permit slot, long bytes) {
     return enter(line, bytes)

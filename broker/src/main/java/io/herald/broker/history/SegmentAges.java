@@ -21,8 +21,8 @@ public record SegmentAges(
 
   /**
    * When a segment was last written. If an incorrect clock gave it a future timestamp, the next
-   * segment's time is used; otherwise it would block its own deletion and that of all later
-   * segments.
+   * segment's time is used instead. Otherwise, retention could delete neither this segment nor any
+   * later one.
    */
   public long writtenMillis(Segment segment) {
     if (isDated(segment)) {

@@ -100,7 +100,8 @@ final class SegmentEvents {
   }
 
   /**
-   * Reports a segment with no events as missing, even if the store has no record that it had any.
+   * Fails the read as missing if the store has no events at all for a segment that should contain
+   * messages. The store cannot report this itself if it has lost every trace of the segment.
    */
   private Source<EventEnvelope, NotUsed> failIfEmpty(NodeArchive archive) {
     return read(1, Long.MAX_VALUE)

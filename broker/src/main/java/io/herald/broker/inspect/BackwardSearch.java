@@ -78,7 +78,8 @@ final class BackwardSearch {
     long size = Math.min(bytes, search.scanBytes() - bytes);
     Window window = new Window(Math.max(start, history.startBefore(reached, size)));
     CompletionStage<Boolean> read = history.scan(window.from, window).thenApply(done -> true);
-    // An archive outage must not hide the recent hits, so only the next page reports it.
+    // If the archive fails after some messages have been searched, return the hits so far.
+    // The request for the next page then reports the failure.
     return (messages == 0 ? read : NodeArchive.orElse(read, false))
         .thenCompose(
             isRead -> {

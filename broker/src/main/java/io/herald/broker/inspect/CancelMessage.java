@@ -42,7 +42,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
   }
 
   /**
-   * The part that runs in the channel.
+   * The part of the cancellation that runs in the channel's actor.
    *
    * @param dueMillis the due time that the message was published with, in epoch milliseconds; 0 =
    *     not deferred

@@ -29,8 +29,8 @@ import java.util.concurrent.CompletableFuture;
 record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Closing closing) {
 
   /**
-   * Completes the counts with the partition's end offset and the discrepancies that the partition
-   * found.
+   * Builds the channel's final counts from what only the partition knows: its end offset, and any
+   * discrepancies between the channel and the log.
    */
   interface Closing {
     ChannelMessageCounts close(long tail, List<Discrepancy> more);

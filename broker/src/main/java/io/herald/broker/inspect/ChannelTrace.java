@@ -79,8 +79,8 @@ public record ChannelTrace(
       return known;
     }
     TraceEvent last = timeline.get(timeline.size() - 1);
-    // Some client libraries discard a message with a FIN at this attempt. The timeline does not
-    // record the library, so such a FIN leaves the outcome unknown.
+    // Report the last event as the outcome, except for a FIN at the attempt where some client
+    // libraries give up. That FIN could mean that the message was either processed or discarded.
     return last.isFinal() && !(last.isFinish() && last.attempts() == ChannelAccess.GIVE_UP_ATTEMPT)
         ? last.what()
         : known;
@@ -102,7 +102,7 @@ public record ChannelTrace(
         mayBeDeadLettered);
   }
 
-  /** A copy of this trace for an unread message that the log shows as deferred. */
+  /** Returns this trace, changed to DEFERRED if the message is unread and not due yet. */
   ChannelTrace publishedFor(long dueMillis, long nowMillis) {
     return state == State.UNREAD && dueMillis > nowMillis
         ? new ChannelTrace(channel, State.DEFERRED, 0, "", "", "", 0, dueMillis, timeline)

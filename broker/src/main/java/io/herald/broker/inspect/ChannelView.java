@@ -152,8 +152,9 @@ public final class ChannelView {
   }
 
   /**
-   * The deferred messages that are due first, read or unread. For each span of parked messages,
-   * only the earliest is known.
+   * The deferred messages that are due first, whether or not the channel has read them. Messages
+   * parked in the log are tracked in spans of many offsets, and only the earliest of each is
+   * listed.
    */
   private Stream<Peeked> deferred(int limit) {
     long now = NodeClock.millis();
@@ -175,7 +176,7 @@ public final class ChannelView {
   private ChannelTrace traceOf(Deferral message) {
     boolean isInMemory = view.at(message.offset()).place() == Place.DEFERRED;
     return trace(
-        message.offset(), isInMemory ? 0 : message.dueMillis()); // REQ sets a different due time
+        message.offset(), isInMemory ? 0 : message.dueMillis()); // 0 = skip the parked check
   }
 
   private Stream<DeferredSpan> spans() {

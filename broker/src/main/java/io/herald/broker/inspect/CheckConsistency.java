@@ -29,7 +29,7 @@ import java.util.stream.IntStream;
  * @param archiveMillis how long the check of the archive may take
  */
 public record CheckConsistency(long archiveMillis) implements PartitionRequest, Retryable {
-  /** Well within the timeout of a request. */
+  /** The longest time for checking the archive; well within the request's timeout. */
   public static final long ARCHIVE_MILLIS_MAX = 8_000;
 
   /** Allows the maximum time for checking the archive. */
@@ -240,8 +240,9 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
   }
 
   /**
-   * Compares the channel's counts with the partition's log. The log was read first, so it may since
-   * have grown or had finished messages deleted.
+   * Compares the channel's counts with the partition's log. The log's offsets were sampled before
+   * the channel was audited, so the log may have grown or lost finished messages to retention
+   * since.
    */
   private static List<Discrepancy> against(
       PartitionAccess partition, long releasedBefore, long first, ChannelAudit audit) {

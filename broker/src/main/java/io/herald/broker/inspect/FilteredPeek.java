@@ -85,8 +85,8 @@ public final class FilteredPeek {
   }
 
   /**
-   * Whether to read more. Lost or unreadable messages end the page, so that the response reports
-   * them.
+   * Whether to read more messages for this page. Reading stops at lost or unreadable messages, so
+   * that the response can report them.
    */
   private static boolean wantsMore(PeekChannel peek, ChannelPeek found) {
     return found.hasMore()

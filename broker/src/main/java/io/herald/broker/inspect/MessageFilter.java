@@ -38,7 +38,7 @@ public record MessageFilter(
   public static final MessageFilter ANY = containing("");
 
   private static final JsonFactory JSON = UntrustedJson.factory();
-  private static final ByteSearch ESCAPE = new ByteSearch("\\"); // in escaped field names
+  private static final ByteSearch ESCAPE = new ByteSearch("\\"); // escapes can hide a field name
 
   /** Creates a filter with no condition on the deduplication key. */
   public MessageFilter(

@@ -75,7 +75,7 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
     @Override
     public boolean test(MessageBatch stored) {
       if (stored.endOffset() <= next) {
-        return true; // the store's index points to an earlier position
+        return true; // skip it: the sparse index made the scan start too early
       }
       MessageBatch batch = stored.from(Math.max(next, stored.baseOffset()));
       if (bytes > 0 && bytes + batch.sizeBytes() > BYTES_MAX) {

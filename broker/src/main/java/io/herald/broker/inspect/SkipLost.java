@@ -54,10 +54,13 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
    */
   static final Duration STORE_AUDIT_LIMIT = Duration.ofSeconds(3);
 
-  /** Limits the size of the write to the manifest. */
+  /** The most segments that one request declares lost; limits the size of the manifest write. */
   private static final int OBJECTS_MAX = 1000;
 
-  /** Each corrupt object is downloaded again, and all downloads must fit in the request timeout. */
+  /**
+   * The most corrupt archive objects that one request handles. Each is downloaded again, and all
+   * downloads must finish within the request's timeout.
+   */
   private static final int CORRUPT_OBJECTS_MAX = 8;
 
   /**
@@ -285,7 +288,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       replyTo.answer(result);
     } else if (policy == DiscardPolicy.REFUSE
         && (result.discarded() > 0 || result.isIncomplete())) {
-      // The preceding dry run found nothing to discard, so this loss is new.
+      // The caller allows no discards, and its dry run found none, so this loss is more recent.
       replyTo.refuse(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
     } else {
       partition.declareLost(
@@ -308,7 +311,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
         partition.id(),
         result.messages(),
         result.discarded());
-    // This empty visit delays the reply until the channels have updated their statistics.
+    // Make a no-op round trip to each channel, so that its statistics are updated before we reply.
     partition.<Boolean>visitAll(
         replyTo, (name, channel, seen) -> seen.complete(true), all -> replyTo.answer(result));
   }

@@ -58,13 +58,13 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   /** Stores the events atomically. */
   public record Persist<E>(List<E> events) implements Command<E> {}
 
-  /** Sets the ownership under which events are written; must be sent before the first event. */
+  /** Sets the lease and epoch under which events are written; must precede the first event. */
   record Own<E>(Ownership ownership) implements Command<E> {}
 
   /** Stops after the pending write, if any. */
   public record Stop<E>() implements Command<E> {}
 
-  /** A report from a {@link Writer}, or the end of a backoff; runs in this actor. */
+  /** A callback to run in this actor, sent by a {@link Writer} or by the backoff timer. */
   private record Resumed<E>(Runnable next) implements Command<E> {}
 
   /** Replies to the owner. */
@@ -95,8 +95,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(5);
 
   /**
-   * A backoff that never elapses, because the keeper stops a failed writer first. Without a
-   * backoff, Akka would log a stack trace for each actor; see {@link StoreErrorLog}.
+   * Makes a failed writer wait until the keeper stops it; the restart delay never elapses. Without
+   * this strategy, Akka would log a stack trace for each failed actor; see {@link StoreErrorLog}.
    */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
       SupervisorStrategy.restartWithBackoff(BACKOFF.max(), BACKOFF.max(), 0)
@@ -297,7 +297,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     private final OwnedEvents<E, S> events = new OwnedEvents<>(this::applied);
     private long snapshotSequenceNr = -1; // of the latest snapshot; 0 = none, -1 = not known yet
     private long attemptSequenceNr; // of the latest snapshot attempt, successful or not
-    private long entryCount; // entries in the events since that attempt
+    private long entryCount; // size of the events since the last snapshot attempt
 
     Writer(ActorContext<WriteEvents<E>> context) {
       super(persistenceId, WAIT_FOR_STOP);
@@ -361,8 +361,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     @Override
     public CommandHandler<WriteEvents<E>, Object, S> commandHandler() {
       return (state, write) -> {
-        // Charge the topic only after recovery. A recovery occupies one of Akka's node-wide
-        // permits, so the scheduler must not delay it.
+        // Subject this actor to the topic's fair share of time only now, after recovery. Akka
+        // limits concurrent recoveries per node, so delaying one would block other topics.
         FairScheduler.chargeActorTo(topic);
         if (write.ownership() != null) {
           events.ownedBy(write.ownership());
@@ -381,7 +381,10 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       report(() -> recovered(state));
     }
 
-    /** Retains the previous snapshot and the events after it, in case the new one is damaged. */
+    /**
+     * Deletes the events and snapshots that precede the previous snapshot. The previous snapshot
+     * and the events after it are retained, in case the new snapshot is damaged.
+     */
     private void snapshotCompleted(SnapshotCompleted signal) {
       if (snapshotSequenceNr > 0) {
         Adapter.actorOf(
@@ -454,8 +457,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     }
 
     /**
-     * Creates the state for an owner that keeps running while its lease is in doubt. Events stored
-     * during that time count as failed, and the owner may retry.
+     * Creates the state for an owning actor that keeps running even if its node's lease may have
+     * expired. Writes that complete during that time are reported as failed, and may be retried.
      */
     public static <E, S> KeptState<E, S> outlivingLease(
         ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.function.ToDoubleFunction;
 
 /**
- * Divides a limit among the nodes that receive publishes for it (max-min fairness). Nodes that need
- * less than an equal share keep what they use, and the others divide the rest. A node gets one
- * share for each of its publishers that competes for the limit.
+ * Divides a publish rate limit among the nodes that receive publishes for it (max-min fairness).
+ * Nodes that need less than an equal share keep what they use, and the others divide the rest. A
+ * node gets one share for each of its publishers that competes for the limit.
  */
 final class ClusterShare {
   private ClusterShare() {}

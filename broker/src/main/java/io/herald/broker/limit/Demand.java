@@ -75,7 +75,10 @@ public final class Demand {
     return bytes;
   }
 
-  /** The messages by group. Those without the header form the group with the empty name. */
+  /**
+   * Splits the publish into the groups that are rate-limited separately, such as one per header
+   * value. Messages without the header form the group with the empty name.
+   */
   List<Part> parts(LimitBy by) {
     if (!by.equals(splitBy)) {
       splitBy = by;

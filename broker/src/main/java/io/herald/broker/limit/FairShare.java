@@ -15,13 +15,19 @@ import java.util.TreeSet;
  * the less each may owe.
  */
 final class FairShare {
-  /** A publish is oversized if its publisher's share takes longer than this to repay it. */
+  /**
+   * A publish counts as oversized if its publisher would need longer than this to send that much at
+   * its fair share of the rate limit.
+   */
   private static final double OVERSIZED_MILLIS = 10_000;
 
-  /** The number of oversized publishes that may be repaid at the same time. */
+  /** How many publishers may be in debt for an oversized publish at the same time. */
   private static final int OVERSIZED_MAX = 8;
 
-  /** The number of new publisher names that get their own share. Any further ones share one. */
+  /**
+   * How many newly seen publisher names get their own share of the rate limit at a time. Further
+   * new names are charged to one common account.
+   */
   private static final int NEW_NAMES_MAX = 8;
 
   /** The state of one publisher. Its times are virtual: values of {@link FairShare#repaid}. */
@@ -107,9 +113,9 @@ final class FairShare {
   }
 
   /**
-   * Like {@link #millisUntil}, for a later part of a request that is published in parts. It need
-   * not wait for the earlier parts to be repaid, but their debt counts toward whether it is
-   * oversized.
+   * Like {@link #millisUntil}, for a later part of a request that is published in parts. The part
+   * does not wait until the earlier parts' debt is repaid. However, that debt is added to its cost
+   * to decide whether the request is oversized.
    */
   long millisUntilRest(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -124,14 +130,15 @@ final class FairShare {
       if (oversized >= OVERSIZED_MAX) {
         return Long.MAX_VALUE;
       }
-      // The publisher must have been idle long enough to earn the cost in advance. Otherwise,
-      // all publishers could exceed the limit at once, each by a huge batch.
+      // While another oversized publish is being repaid, admit this one only if its publisher has
+      // been idle long enough to earn the cost in advance. Otherwise, all publishers could
+      // exceed the limit at once, each by a huge batch.
       unsaved = cost - (repaid - account.publishedAt);
     }
     return (long) Math.ceil(Math.max(0, Math.max(missing, unsaved)) / share(account));
   }
 
-  /** How long the publisher's share takes to cover this cost. */
+  /** The milliseconds that the publisher needs to earn this cost at its fair share of the rate. */
   long turnMillis(Account own, double cost) {
     return (long) (cost / share(own == null ? common : own));
   }
@@ -149,8 +156,9 @@ final class FairShare {
   }
 
   /**
-   * Reduces a debt to one burst; called while the limit is not exhausted. Without this, debts would
-   * keep growing while one publisher uses up the message rate and another the byte rate.
+   * Caps a publisher's debt at one burst; called while the rate limit is not exhausted. Otherwise,
+   * debts would keep growing while one publisher uses up the message rate and another the byte
+   * rate.
    */
   void forgive(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);

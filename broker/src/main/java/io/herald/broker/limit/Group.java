@@ -18,16 +18,16 @@ final class Group {
   long seenMillis;
 
   private final Rate limit;
-  private FairShare members; // null until the group has members
-  private FairShare.Account account; // its account as a member of another group, or null
-  private double competitors = 1; // competing members, as last reported to the other nodes
+  private FairShare members; // null until several publishers can share this limit
+  private FairShare.Account account; // its share of an enclosing group's limit, or null
+  private double competitors = 1; // competing publishers, as last reported to other nodes
 
   private final RateLimit messages;
   private final RateLimit bytes;
   private Rate rate;
   private List<PublishUsage> elsewhere = List.of(); // other nodes' usage; determines rate
 
-  // Since the last call of takeUsage.
+  // Usage since the last call of takeUsage.
   private long usedMessages;
   private long usedBytes;
   private boolean wasLimited;
@@ -90,14 +90,17 @@ final class Group {
             : members.millisUntil(accountOf(member), isNew, cost(part)));
   }
 
-  /** How long a member's share takes to cover a publish; 0 unless the buckets are empty. */
+  /**
+   * The milliseconds that a publisher needs to earn the tokens for a publish at its fair share of
+   * the rate; 0 unless the token buckets are empty.
+   */
   long turnMillis(Group member, Part part, long now) {
     return members == null || millisUntil(0, now) == 0
         ? 0
         : members.turnMillis(accountOf(member), cost(part));
   }
 
-  /** Takes tokens for a member. Call {@link #millisUntilAllowed} first. */
+  /** Takes tokens for one publisher in this group. Call {@link #millisUntilAllowed} first. */
   void useFor(Group member, Part part, long now) {
     boolean isNew = GroupTable.isNew(member, now);
     if (millisUntil(0, now) == 0) {

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 final class GroupTable {
   static final int GROUPS_MAX = 10_000;
 
-  /** How long a name is new. */
+  /** How long after its first use a publisher name or header value counts as new. */
   static final long NEW_MILLIS = 1_000;
 
   private static final long REPLACEABLE_MILLIS = 60_000;

@@ -14,7 +14,7 @@ import java.util.Map;
  * many others there are. Rates are never overstated.
  */
 public final class LoudestPublishers {
-  /** The number of publishers per topic and node. */
+  /** The maximum number of publishers tracked per topic on each node. */
   static final int SIZE_MAX = 32;
 
   private static final long WINDOW_MILLIS = 10_000;
@@ -111,7 +111,7 @@ public final class LoudestPublishers {
     Entry entry = entries.get(publisher);
     if (entry == null) {
       entry = new Entry();
-      if (entries.size() < 2) { // ignore the budget, to detect floods even when it is full
+      if (entries.size() < 2) { // track two even without budget, to still detect floods
         budget.add(ENTRY_BYTES);
       } else if (entries.size() == SIZE_MAX || !budget.tryTake(ENTRY_BYTES)) {
         Entry replaced = entries.remove(quietest());

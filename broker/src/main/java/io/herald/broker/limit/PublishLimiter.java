@@ -26,10 +26,13 @@ import java.util.stream.Stream;
 final class PublishLimiter {
   static final long BURST_MILLIS = 1_000;
 
-  /** The burst that all new names share. */
+  /** The size of the token bucket that all newly seen names share, in milliseconds of the rate. */
   static final long NEW_NAMES_BURST_MILLIS = 100 * BURST_MILLIS;
 
-  /** The most that one publish takes from the new names' burst while that is over half full. */
+  /**
+   * The most that one publish is charged to the token bucket shared by all new names, as long as
+   * that bucket is more than half full.
+   */
   private static final double NEW_NAME_MILLIS_MAX = 10.0 * BURST_MILLIS;
 
   /** How long a usage report from another node stays valid if no newer one arrives. */
@@ -109,7 +112,10 @@ final class PublishLimiter {
     return 0;
   }
 
-  /** How long the publisher's share of an exhausted limit takes to cover a publish; otherwise 0. */
+  /**
+   * The milliseconds that the publisher needs to earn the tokens for a publish at its fair share of
+   * the rate; 0 unless the limit is exhausted.
+   */
   long turnMillis(Demand demand, long now) {
     long millis = 0;
     for (Part part : demand.parts(rule.by())) {
@@ -173,7 +179,8 @@ final class PublishLimiter {
       group.use(part.messages(), part.bytes());
     }
     if (claim.isNew()) {
-      // Cap the charge, so that one huge publish cannot use up the bursts of other new names.
+      // Cap the charge to the bucket that all new names share, so that one huge publish cannot
+      // empty it for the others.
       boolean isCapped = group != null && newNames.millisUntil(0.5, now) == 0;
       double millis = limit.millisFor((double) part.messages(), (double) part.bytes());
       double scale = isCapped ? Math.min(1, NEW_NAME_MILLIS_MAX / millis) : 1;
@@ -193,7 +200,7 @@ final class PublishLimiter {
         .toList();
   }
 
-  /** The part of the limit that a usage represents; at least 1 if it has reached the limit. */
+  /** The reported usage as a fraction of the limit, plus 1 if the group has hit the limit. */
   double weight(PublishUsage usage) {
     return limit.millisFor(usage.messagesPerSecond(), usage.bytesPerSecond()) / 1000
         + (usage.isLimited() ? 1 : 0);
@@ -209,7 +216,6 @@ final class PublishLimiter {
     table.sweep(now);
   }
 
-  /** Releases the memory. */
   void close() {
     table.clear();
   }

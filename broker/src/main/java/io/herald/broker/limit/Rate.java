@@ -9,7 +9,7 @@ record Rate(double messages, double bytes) {
         limit.bytes == 0 ? 1 : bytes / limit.bytes);
   }
 
-  /** How long this limit takes to allow these messages, in milliseconds. */
+  /** The milliseconds needed to send this many messages and bytes at this rate. */
   double millisFor(double messageCount, double byteCount) {
     return 1000
         * Math.max(messages == 0 ? 0 : messageCount / messages, bytes == 0 ? 0 : byteCount / bytes);

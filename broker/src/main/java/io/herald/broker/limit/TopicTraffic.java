@@ -41,7 +41,8 @@ public final class TopicTraffic {
     /** The caller must reject the publish, although an earlier part of the request is stored. */
     TOO_LATE,
     /**
-     * The caller can neither delay nor reject the publish: the request's largest part is stored.
+     * The caller can neither delay nor reject the publish, because it belongs to a request whose
+     * largest part has already been stored.
      */
     ADMITTED
   }
@@ -126,8 +127,9 @@ public final class TopicTraffic {
   }
 
   /**
-   * How many milliseconds the publisher's share of the limit takes to cover a publish; 0 unless
-   * {@code when-limited} is {@code wait} and the limit is exhausted. Consumes no tokens.
+   * The milliseconds that the publisher needs to earn the tokens for a publish at its fair share of
+   * the rate; 0 unless {@code when-limited} is {@code wait} and the limit is exhausted. Consumes no
+   * tokens.
    */
   public synchronized long turnMillis(Demand demand) {
     return limiter == null || limiter.rule().whenLimited() != WhenLimited.WAIT

@@ -31,16 +31,22 @@ import org.slf4j.LoggerFactory;
 public final class FairScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(FairScheduler.class);
 
-  /** The time credit of an owner that has been idle. It keeps ordinary bursts in arrival order. */
+  /**
+   * How much run time a previously idle topic may use before its tasks are queued. This lets
+   * ordinary bursts run in arrival order.
+   */
   private static final long BURST = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** The credit for one turn. */
+  /** How long one topic's queued tasks may run before the next topic gets its turn. */
   static final long TURN = TimeUnit.MILLISECONDS.toNanos(2);
 
   /** The maximum charge per task; anything longer is assumed to be a process pause. */
   private static final long CHARGE_MAX = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /** How far other tasks may get ahead, in run time, before queued tasks run out of turn. */
+  /**
+   * Once tasks that run directly have had this much more run time than the queued tasks, the queued
+   * tasks run immediately, without waiting for their next scheduled turn.
+   */
   private static final long OWED_MAX = TimeUnit.MILLISECONDS.toNanos(20);
 
   private static final FastThreadLocal<FairScheduler> OF_LOOP = new FastThreadLocal<>();
@@ -48,7 +54,7 @@ public final class FairScheduler {
   private static final class Account {
     final Object owner;
     final Queue<Runnable> waiting = new ArrayDeque<>(0);
-    long used; // in virtual time
+    long used; // run time charged so far, in virtual time
     long rank; // the value of used when it joined the backlog
     boolean isBacklogged;
 
@@ -74,7 +80,7 @@ public final class FairScheduler {
   private Account charged; // for the running task; null = none
   private long endedAt;
   private long nextTurnAt;
-  private long owed; // run time by which other tasks are ahead of the backlog's tasks
+  private long owed; // how much more run time direct tasks have had than queued ones
 
   private boolean isTurnPlanned;
   private boolean haveOthersRun;
@@ -161,7 +167,7 @@ public final class FairScheduler {
     Account account = known == null ? null : known.get();
     if (account == null) {
       account = new Account(owner);
-      byOwner.remove(owner); // the weak key must be the account's own owner instance
+      byOwner.remove(owner); // put() would keep the old key object, which may be collected
       byOwner.put(owner, new WeakReference<>(account));
     }
     return account;
@@ -183,9 +189,9 @@ public final class FairScheduler {
   }
 
   /**
-   * Runs queued tasks immediately if other tasks have gotten too far ahead. A saturated event loop
-   * rarely reaches a scheduled turn, so without this, a stream of new owners, which all have
-   * credit, would starve the backlog.
+   * Runs queued tasks immediately if directly run tasks have used too much more time. A saturated
+   * event loop rarely gets to its scheduled turns. Without this, a stream of new topics, whose
+   * tasks all run directly on their initial credit, would starve the queued tasks.
    */
   private void catchUp(long taskNanos) {
     owed = backlog.isEmpty() ? 0 : Math.min(CHARGE_MAX, owed + taskNanos);

@@ -173,7 +173,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       if (events > 0 || hasTasks()) {
         return events;
       }
-      budget.slept(); // also after a failed poll, or one client pause would drain the budget
+      budget.slept(); // sleep now: repeated polls of a paused client would drain the budget
       return super.runIo();
     }
 
@@ -184,7 +184,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
         long began = System.nanoTime();
         long time;
         do {
-          Thread.yield(); // Linux tends to wake a local client on this core
+          Thread.yield(); // Linux often wakes a local client on this core; let it run
           time = System.nanoTime() - began;
           events = super.runIo();
         } while (events == 0 && !super.hasTasks() && time < PollBudget.POLL_MAX);

@@ -13,10 +13,13 @@ final class PollBudget {
   /** The approximate cost of sleeping and waking up on a virtual machine. */
   private static final long SAVED_BY_POLL = 30_000;
 
-  /** The credit that each sleep adds toward the next polling attempt. */
+  /** The credit earned by each sleep, so that a loop eventually tries busy-polling again. */
   private static final long SAVED_BY_SLEEP = 250;
 
-  /** The balance at which polling starts, so that an occasional slow poll does not stop it. */
+  /**
+   * The credit at which busy-polling starts. It stops only at 0, so an occasional slow poll does
+   * not turn it off.
+   */
   private static final long FULL = 1_000_000;
 
   private long balance;

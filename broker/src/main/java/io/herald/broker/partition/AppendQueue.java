@@ -43,12 +43,12 @@ final class AppendQueue {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private final int partition;
-  private final int batchBytesMax; // unless a single append is larger, or batches have grown
+  private final int batchBytesMax; // a single large append or the send window may exceed it
   private final int grownBytesMax;
   private final SendWindow window;
   private final DedupWindow keys;
   private final Deque<Append> waiting = new ArrayDeque<>();
-  private long earliestMillis = Long.MAX_VALUE; // startup time, or when the clock stepped back
+  private long earliestMillis = Long.MAX_VALUE; // startup time, or earlier if the clock went back
   private Batch writing = new Batch();
   private long waitingSinceNanos; // when the oldest waiting append arrived
   private long writingSinceNanos; // when the oldest append being written arrived
@@ -281,9 +281,9 @@ final class AppendQueue {
     }
 
     /**
-     * Whether an append can join this batch. Up to {@code bytesMax}, an estimated size is good
-     * enough. A larger batch is closer to the store's write limit, so it is checked with an upper
-     * bound.
+     * Whether an append fits into this batch. Up to {@code bytesMax}, the size is only estimated. A
+     * batch may grow further, up to {@code grownBytes}, but then an upper bound of its encoded size
+     * is used, because it comes closer to the store's write limit.
      */
     boolean takes(Append append, int bytesMax, long grownBytes) {
       boolean fits =
@@ -292,7 +292,7 @@ final class AppendQueue {
       return appends.isEmpty()
           || (fits
               && append.metadata().audience().equals(audience)
-              && append.metadata().messageKeys().isEmpty()); // may repeat this batch's keys
+              && append.metadata().messageKeys().isEmpty()); // could repeat a key in the batch
     }
 
     /**

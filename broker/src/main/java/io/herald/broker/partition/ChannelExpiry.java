@@ -18,9 +18,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out the steps that {@link UnusedChannel} decides on. A consumer may subscribe to a single
- * partition, so any partition can mark a channel as in use again. The topic marks a channel as
- * unused, or deletes it, only if all partitions agree.
+ * Marks channels without consumers as unused, and eventually deletes them, following the rules in
+ * {@link UnusedChannel}. A consumer may subscribe to a single partition, so any partition can mark
+ * a channel as in use again. The topic marks a channel as unused, or deletes it, only if all
+ * partitions agree.
  *
  * @param topic sends a request to the topic. If the request is lost, the next check repeats it
  */

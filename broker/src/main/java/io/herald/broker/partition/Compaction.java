@@ -71,7 +71,7 @@ final class Compaction {
     this.history = history;
   }
 
-  /** The compaction step of the current plan. */
+  /** Supplies the next compaction step; empty if there is nothing left to do. */
   interface Planner {
     Optional<Compact> next(Optional<Needs> needs, long freedBytes);
   }
@@ -130,8 +130,8 @@ final class Compaction {
                 next(needed);
               });
       case REWRITE -> {
-        // Reject seeks into the segment from now on. A seek may have just happened, so query
-        // the needed messages again.
+        // Reject seeks into the segment from now on. Then ask the channels again which messages
+        // they need, because one may have been rewound since the last query.
         log.cleaner().blockBelow(segment.endOffset());
         when(channels.needed(), again -> copy(segment, again));
       }
@@ -222,7 +222,10 @@ final class Compaction {
     log.persist(List.of(new CarryOverStarted(number)), write, this::end);
   }
 
-  /** Writes the chunks in sequence. {@code chunk} is the queue that the reader refills. */
+  /**
+   * An actor that writes the compacted segment chunk by chunk. {@code chunk} contains the first
+   * batches, and {@code reader} refills it.
+   */
   private Behavior<Object> writer(
       String persistenceId,
       NeededReader reader,

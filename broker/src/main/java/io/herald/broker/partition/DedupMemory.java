@@ -60,9 +60,9 @@ final class DedupMemory {
     if (excess <= 0) {
       return false;
     }
-    // Idle partitions keep more than their share until their next housekeeping run. In the
-    // meantime, the share is halved repeatedly as the excess grows; otherwise, new partitions
-    // would increase the excess without bound.
+    // Halve this partition's share once for every 25% by which the budget is exceeded. Idle
+    // partitions give up their excess keys only at their next housekeeping run, so with a fixed
+    // share, new partitions could exceed the budget without bound.
     long halvings = Math.min(Integer.SIZE, 4 * excess / budget.bytesMax());
     long share = (budget.bytesMax() / Math.max(1, USERS.get().get()) / KEY_BYTES) >> halvings;
     long kept = Math.max(Math.max(KEYS_MIN, share), window.size() - excess / KEY_BYTES - 1);

@@ -19,7 +19,7 @@ final class HeldMessages {
   private final PartitionLog log;
   private final Runnable released;
   private long from = NOT_HELD;
-  private boolean isReleaseWritten; // the release is written, but not yet applied in memory
+  private boolean isReleaseWritten; // the manifest write that ends withholding was already issued
   private int pendingHolds;
 
   /** Creates an instance that runs {@code released} whenever messages are released to channels. */
@@ -62,7 +62,8 @@ final class HeldMessages {
   }
 
   /**
-   * Releases all messages, and stops withholding new ones. No {@link #persist} may be in progress.
+   * Makes all withheld messages visible to the channels, and stops withholding new ones. No {@link
+   * #persist} may be in progress.
    */
   void release() {
     if (isReleaseWritten) {
@@ -75,7 +76,8 @@ final class HeldMessages {
   }
 
   /**
-   * Writes other events to the manifest.
+   * Writes the caller's events to the manifest, optionally together with the event that releases
+   * the withheld messages.
    *
    * @param releases whether a {@link #release} is expected to follow, and should share this write
    */
@@ -88,7 +90,7 @@ final class HeldMessages {
     log.persist(all, stored, failed);
   }
 
-  /** Releases the messages below an offset, and returns their number. */
+  /** Makes the withheld messages below an offset visible to the channels; returns their number. */
   long releaseBelow(long offset) {
     if (!isHolding() || offset <= from) {
       return 0;

@@ -25,7 +25,7 @@ record IdlePartition(
     long channelsStartedMillis,
     Writes writes,
     Sweeps sweeps) {
-  /** What {@link PartitionLog} knows about its own writes; see its fields. */
+  /** A copy of the {@link PartitionLog} fields that track its writes; they are documented there. */
   record Writes(
       long lastWrittenMillis,
       long writesFrom,
@@ -41,8 +41,9 @@ record IdlePartition(
   record Sweeps(long nextMillis, int archiveId, long readTo) {}
 
   /**
-   * Whether the partition must be started again. A clock step or a change of retention settings
-   * invalidates the due time, and a switch to another archive requires a sweep.
+   * Whether the passivated partition has work to do and must be started again. A clock jump or a
+   * change of retention settings invalidates its scheduled wake-up time, and a switch to another
+   * archive requires a check of its archived objects.
    */
   boolean isDue(long nowMillis, int steps, StoreSettings now, int archiveId, boolean needsSpace) {
     return nowMillis >= dueMillis

@@ -17,7 +17,7 @@ public interface KnownChannels {
    */
   CompletionStage<Listing> of(TopicName topic);
 
-  /** Like {@link #of}, for a topic that was created after an incomplete lookup. */
+  /** Like {@link #of}, but repeats the lookup for a topic whose first lookup was incomplete. */
   default CompletionStage<Listing> retry(TopicName topic) {
     return of(topic);
   }

@@ -104,7 +104,7 @@ final class LogCleaner {
       manifest.persist(
           List.of(new ManifestEvent.MessagesDropped(upTo)),
           () -> dropped.accept(upTo),
-          () -> droppingTo = 0); // planned again after recovery
+          () -> droppingTo = 0); // retention will request the drop again after recovery
     }
   }
 

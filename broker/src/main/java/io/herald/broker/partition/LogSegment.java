@@ -72,7 +72,8 @@ final class LogSegment
       ActorRef<PartitionProtocol.Command> partition) {
     Behavior<Write> segment =
         Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
-    // The built-in Akka supervisor ignores other failures, such as a rejected event.
+    // Akka's persistence supervisor does not handle all failures, such as a rejected event, so
+    // apply the same strategy to the rest.
     return Behaviors.supervise(segment).onFailure(WAIT_FOR_STOP);
   }
 

@@ -51,7 +51,8 @@ final class NeededReader {
     OffsetRanges range = needed.unfinished();
     unseen = range.offsetCount();
     if (!needed.parked().isEmpty()) {
-      // Only reading the whole segment proves that none of its parked messages is missing.
+      // Parked messages (deferred publishes that wait in the log) can be anywhere in the
+      // segment, so read all of it to make sure that none is missing.
       range = OffsetRanges.of(segment.baseOffset(), segment.endOffset());
       unseen += segment.readableCount();
     }
@@ -85,8 +86,8 @@ final class NeededReader {
     return scan.thenAccept(
         isAtEnd -> {
           next = isAtEnd ? end : next;
-          // Other replicas may still have the messages that are unreadable here. Deleting
-          // the segment would destroy those copies too.
+          // Fail so that this segment is not deleted. Other replicas may still have the
+          // messages that are unreadable here, and deletion would destroy those copies too.
           if (isAtEnd && unseen != 0) {
             throw new CompletionException(new IOException("needed messages cannot be read"));
           }

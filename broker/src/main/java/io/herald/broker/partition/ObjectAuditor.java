@@ -33,14 +33,17 @@ import java.util.function.BooleanSupplier;
 final class ObjectAuditor {
   private static final int SUSPECT_READS_MAX = 4;
 
-  /** Lower than the number of verification threads, so that evictions can still verify objects. */
+  /**
+   * Lower than the number of verification threads, so that audits leave threads free for verifying
+   * an object before its local copy is deleted.
+   */
   private static final int OTHER_READS_MAX = 2;
 
   private final PartitionLog log;
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private Run run; // null while idle
-  long readTo; // earlier audits have read the non-suspect objects up to this offset
+  long readTo; // where the next audit resumes reading the objects that are not suspect
 
   ObjectAuditor(PartitionLog log, ObjectChecker checker) {
     this.log = log;
@@ -48,7 +51,9 @@ final class ObjectAuditor {
     this.checker = checker;
   }
 
-  /** Lists the objects and reads all suspects, however long that takes. */
+  /**
+   * Lists the archived objects and reads all that may be missing or corrupt, without a time limit.
+   */
   CompletionStage<ArchiveAudit> audit() {
     if (run == null) {
       run = new Run();
@@ -71,7 +76,7 @@ final class ObjectAuditor {
       return CompletableFuture.completedStage(ArchiveAudit.failed(objects, error));
     }
     CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
-    // Stop starting reads early, so that the last reads can complete within the limit.
+    // Start no reads in the last quarter of the time limit, so that all reads end in time.
     long readsUntil =
         readsAll ? NodeClock.monotonicMillis() + limit.toMillis() * 3 / 4 : Long.MIN_VALUE;
     Runnable join =
@@ -101,7 +106,10 @@ final class ObjectAuditor {
   private final class Run {
     private final CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
 
-    /** The archived segments, captured before the listing so that it must include all of them. */
+    /**
+     * The archived segments. Captured before the archive is listed, so the listing must contain an
+     * object for each of them.
+     */
     private final List<Segment> expected =
         log.manifest().segments().stream().filter(Segment::hasObject).toList();
 

@@ -30,7 +30,7 @@ final class ObjectChecker {
   private final PartitionLog log;
   private final NodeArchive archive;
   private final Map<Long, List<Runnable>> locked = new HashMap<>(); // waiting repairs, by segment
-  private final Map<Long, Integer> repairs = new HashMap<>(); // counts since the last intact object
+  private final Map<Long, Integer> repairs = new HashMap<>(); // by segment, since an intact object
   private final NavigableMap<Long, BadObject> lost = new TreeMap<>(); // by first offset
   private final Runnable sweepSoon;
   private boolean isRechecking;
@@ -62,7 +62,8 @@ final class ObjectChecker {
     log.when(
         archive.verify(log.id, segment),
         (done, failure) -> {
-          // A manifest write with an unknown outcome may still unarchive the segment.
+          // Keep the local copy while a manifest write has an unknown outcome, because that
+          // write may still remove the archived object from the manifest.
           if (failure == null
               && current(segment) != null
               && !log.manifest.isInDoubt()
@@ -97,7 +98,10 @@ final class ObjectChecker {
     locked.remove(segment.number()).forEach(Runnable::run);
   }
 
-  /** The segment's latest manifest entry, or null if the segment no longer needs this object. */
+  /**
+   * The segment's latest manifest entry; null if the segment is being deleted or no longer refers
+   * to the same archived object.
+   */
   Segment current(Segment segment) {
     Segment current = log.current(segment);
     return current != null
@@ -175,7 +179,10 @@ final class ObjectChecker {
     lost.remove(segment.baseOffset());
   }
 
-  /** Rechecks the first lost object. If it is readable again, requests a sweep for the others. */
+  /**
+   * Rechecks the first archived object that was reported lost. If it is readable again, requests a
+   * sweep, which rechecks the remaining lost objects.
+   */
   void housekeep() {
     report();
     if (lost.isEmpty() || isRechecking) {

@@ -162,11 +162,11 @@ final class ObjectCleaner {
     Set<String> orphans = new HashSet<>(audit.listed().keySet());
     orphans.removeIf(key -> !archive.isOwn(log.id, key));
     orphans.removeIf(key -> copier.isWriting(ObjectKeys.attempt(key)));
-    // Objects in a restore's offset gap are the only copies of the messages that the
-    // recovery lost, so they are retained for as long as the topic exists.
+    // Never delete objects whose offsets were skipped when the partition was restored.
+    // They are the only copies of the messages that the restored log lacks.
     orphans.removeIf(key -> log.restores().gaps().contains(ObjectKeys.baseOffset(key)));
-    // No earlier leader has sealed a segment at or after the open one. Such objects come
-    // from a recovery that this node does not know about.
+    // Keep objects that start at or after the open segment. No earlier leader can have
+    // uploaded them, so they come from a recovery that this node does not know about.
     Segment open = log.manifest().openSegment();
     orphans.removeIf(key -> open != null && ObjectKeys.baseOffset(key) >= open.baseOffset());
     orphans.removeIf(key -> uploading.contains(ObjectKeys.attempt(key)));
@@ -247,7 +247,10 @@ final class ObjectCleaner {
     }
   }
 
-  /** Records an orphan as its segment's object, unless the orphan also failed verification. */
+  /**
+   * Makes the manifest refer to an unreferenced object instead of the segment's bad object, unless
+   * the unreferenced object also failed verification.
+   */
   private void adopt(Segment segment, ArchivedCopy orphan, Throwable failure, Runnable next) {
     Segment current = checker.current(segment);
     if (failure != null && !NodeArchive.isLost(failure)) {

@@ -8,9 +8,10 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Copies the archived objects that a restored or copied partition shares with their original owner
- * and has no local segments for. The owner deletes these objects when its own retention ends,
- * oldest first, so they are copied in that order. Part of the actor {@link TopicPartition}.
+ * Gives a restored or copied partition its own copies of the archived objects that it still shares
+ * with their original owner, if it has no local copy of those segments. The owner deletes the
+ * objects when its retention ends, oldest first, so they are copied in that order. Part of the
+ * actor {@link TopicPartition}.
  */
 final class ObjectCopier {
   private final PartitionLog log;
@@ -20,7 +21,10 @@ final class ObjectCopier {
   private Long writing; // attempt ID of the copy that is not yet recorded, or null
   private long pendingBytes; // this partition's share of the node's statistic
 
-  /** Creates a copier; {@code sweepSoon} runs when a copy may have become an orphan. */
+  /**
+   * Creates a copier; {@code sweepSoon} runs when a copied object may have been left in the archive
+   * without a manifest entry.
+   */
   ObjectCopier(PartitionLog log, ObjectChecker checker, Runnable sweepSoon) {
     this.log = log;
     this.archive = log.shared.archive();

@@ -33,20 +33,27 @@ import java.util.Optional;
  * arrive after the new leader's query. The overflow therefore remembers each partition's latest
  * epoch, and rejects messages from earlier epochs.
  *
- * <p>These epochs are lost if the overflow fails over too. Whenever the other side has a new
- * leader, each side therefore proves with a write that it is still the leader itself. This rules
- * out the case where each partition's former leader talks to the other partition's new leader,
- * because each of the two proofs would have to come after the other.
+ * <p>These epochs are lost if the overflow fails over too. So whenever one of the two partitions
+ * sees that the other has a new leader, it first writes to the store to confirm that it has not
+ * been replaced itself. This rules out the case where each partition's former leader talks to the
+ * other partition's new leader, because each of the two writes would have to succeed after the
+ * other.
  *
  * <p>Each partition stores only the keys of the messages that it contains, so no additional state
  * has to be recovered. The memory for an append stays charged to its publisher until the reply
  * arrives. Not thread-safe.
  */
 final class OverflowDedup {
-  /** How long an append waits for either partition; shorter than append-deadline. */
+  /**
+   * How long an append waits for its normal partition or the overflow partition to become
+   * available; shorter than append-deadline.
+   */
   static final long WAIT_MILLIS_MAX = 8000;
 
-  /** A dummy message for key queries, which are appends and cannot be empty. Never stored. */
+  /**
+   * A dummy message that is never stored. A query for a deduplication key is sent as an append, and
+   * an append cannot be empty.
+   */
   private static final byte[] PLACEHOLDER = placeholder();
 
   /** The partition that this deduplicator belongs to. */
@@ -90,7 +97,10 @@ final class OverflowDedup {
     STORING
   }
 
-  /** The leader of another partition. Its actor is a new proxy whenever the route has changed. */
+  /**
+   * Identifies the leader of another partition. {@code actor} is a proxy that is replaced whenever
+   * the route to that partition changes.
+   */
   private record Counterpart(long epoch, ActorRef<?> actor) {
     static Counterpart senderOf(Append append) {
       return new Counterpart(append.forwarder().epoch(), append.replyTo());
@@ -120,7 +130,10 @@ final class OverflowDedup {
   private final Deque<Attempt> due = new ArrayDeque<>(); // the oldest attempt of each key
   private final Map<Integer, Long> epochs = new HashMap<>(); // latest, by forwarding partition
 
-  /** By partition, the counterpart that was known at this leader's last proof of leadership. */
+  /**
+   * The leader of each other partition, by index, as known when a write last confirmed that this
+   * node is still the leader.
+   */
   private final Map<Integer, Counterpart> proved = new HashMap<>();
 
   private boolean isProving;
@@ -158,7 +171,9 @@ final class OverflowDedup {
     }
   }
 
-  /** Starts the appends that are next for their keys, unless a partition is unavailable. */
+  /**
+   * Starts the oldest waiting append for each deduplication key, unless a partition is unavailable.
+   */
   void proceed() {
     while (!due.isEmpty()) {
       Attempt attempt = due.removeFirst();
@@ -204,8 +219,8 @@ final class OverflowDedup {
   }
 
   /**
-   * Whether this leader has proved its leadership since it first saw the counterpart. If not,
-   * starts the proof.
+   * Whether a write to the store has confirmed that this node is still the leader, since it first
+   * saw {@code counterpart} (the other partition's leader). If not, starts such a write.
    */
   private boolean hasProved(int index, Counterpart counterpart) {
     if (counterpart.equals(proved.get(index))) {
@@ -214,7 +229,7 @@ final class OverflowDedup {
     if (!isProving) {
       isProving = true;
       Map<Integer, Counterpart> met = new HashMap<>();
-      if (partition.isOverflow()) { // one proof serves all waiting queries
+      if (partition.isOverflow()) { // one write covers all waiting queries
         for (Attempt waiting : due) {
           met.put(waiting.append.forwarder().partition(), Counterpart.senderOf(waiting.append));
         }

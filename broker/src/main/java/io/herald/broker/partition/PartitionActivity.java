@@ -26,7 +26,7 @@ public final class PartitionActivity {
   private final Map<Passivation, TopicOrPartition> running = new ConcurrentHashMap<>();
   private final Map<TopicOrPartition, IdlePartition> idle = new ConcurrentHashMap<>();
   private final Set<TopicOrPartition> withSpace = ConcurrentHashMap.newKeySet();
-  private final AtomicLong earliestDueMillis = new AtomicLong(); // lower bound; avoids scans
+  private final AtomicLong earliestDueMillis = new AtomicLong(); // no idle partition is due earlier
   private volatile Conditions scanned;
 
   void started(TopicOrPartition key, Passivation partition) {

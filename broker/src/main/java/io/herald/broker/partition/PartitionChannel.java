@@ -32,8 +32,8 @@ final class PartitionChannel {
   final long replayedTo;
 
   /**
-   * Whether the channel starts at an older offset, for which a deleted channel with the same name
-   * may have left a cursor behind.
+   * Whether the channel starts at an offset in the past. A deleted channel with the same name and
+   * start offset may have left a cursor in the store, which must be deleted first.
    */
   final boolean startsInHistory;
 
@@ -47,7 +47,10 @@ final class PartitionChannel {
 
   Phase phase = Phase.OPENING;
 
-  /** Whether the topic has deleted the channel. It closes once the manifest records that too. */
+  /**
+   * Whether the topic has deleted the channel. The channel closes once the deletion is also stored
+   * in the partition's manifest.
+   */
   boolean isDeleted;
 
   /** Null unless the channel's actor is running. */

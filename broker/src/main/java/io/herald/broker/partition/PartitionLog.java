@@ -74,7 +74,10 @@ import java.util.stream.Stream;
  * through Akka Persistence costs more than writing it.
  */
 final class PartitionLog {
-  /** Each seal stores all deduplication keys again, and only a snapshot frees the old copies. */
+  /**
+   * Counts deduplication keys toward the next manifest snapshot. Sealing a segment writes all keys
+   * to the manifest again, and only a snapshot frees the older copies.
+   */
   private static final SnapshotSchedule<ManifestEvent, ManifestState> SNAPSHOTS =
       SnapshotSchedule.within(
           200,
@@ -141,7 +144,7 @@ final class PartitionLog {
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
   private SegmentPlanner.Rules rules;
-  private TopicSettings topicSettings; // the rules derive from this and nodeSettings
+  private TopicSettings topicSettings; // kept so that the rules can be recomputed
   private StoreSettings nodeSettings;
   private long sealAtBytes;
   private long sealedBytes;
@@ -166,8 +169,9 @@ final class PartitionLog {
   private boolean isUnreadable;
 
   /**
-   * Whether the open segment is safe from late writes. The replicated store rejects writes from a
-   * former leader, so only with Cassandra does each leader start a new segment.
+   * Whether no delayed write, such as one from a former leader, can still reach the open segment.
+   * The replicated store rejects writes from a former leader, so only with Cassandra does each
+   * leader start a new segment.
    */
   private boolean isOpenSegmentOurs;
 
@@ -180,7 +184,7 @@ final class PartitionLog {
   private int recoveryRetries;
   private boolean rollFailed;
   private boolean cachedSinceHousekeeping;
-  private long writesFrom; // messages before this were written by an earlier run of the partition
+  private long writesFrom; // first offset written since the partition was started
   private long latestDueMillis; // latest due time of the messages from writesFrom on
   private final DeferredAhead deferrals; // the deferred messages from writesFrom on
   private long lastWrittenMillis = NodeClock.monotonicMillis();
@@ -270,14 +274,14 @@ final class PartitionLog {
     } else if (reply instanceof EventKeeper.Recovered<ManifestState> recovered) {
       summarize(recovered.state());
     }
-    manifest.replied(reply); // runs callbacks, which use the summary
+    manifest.replied(reply); // after summarize(), whose results the callbacks use
     isUnreadable = reply instanceof EventKeeper.Unreadable;
     if (isUnreadable || reply instanceof EventKeeper.PersistFailed) {
       return;
     }
     if (segmentNumber == 0 && !manifest.isWriting()) {
       openSegment();
-    } else if (rollFailed && !manifest.isInDoubt()) { // a late seal would cut off new messages
+    } else if (rollFailed && !manifest.isInDoubt()) { // once the roll's outcome is known
       rollFailed = false;
       afterFailedRoll();
     }
@@ -301,8 +305,9 @@ final class PartitionLog {
   private void openSegment() {
     ManifestState state = manifest.state();
     if (mayHaveStaleTombstone && ((isShared && !state.exists()) || isRestoring())) {
-      // A backup taken during a deletion, or a reused incarnation number, can leave a
-      // tombstone next to a live partition. A recovery would then delete the topic.
+      // Delete any stale tombstone (deletion marker), which would make a later recovery
+      // delete this live topic. A backup taken during a deletion, or a reused incarnation
+      // number, can leave one behind.
       cleaner.purge(List.of(id.tombstonePersistenceId()), () -> {});
     }
     if (state.openSegment() != null) {
@@ -310,7 +315,8 @@ final class PartitionLog {
       return;
     }
     List<ManifestEvent> events = new ArrayList<>();
-    // A recovery may have undone the topic's deletion, so this partition may have existed before.
+    // Derive the first offset from the topic's creation or recovery time, so that offsets
+    // are not reused if a recovery has brought back a deleted topic.
     long base = FirstOffset.of(Math.max(id.incarnation(), topicRecoveredMillis));
     if (state.exists()) {
       base = state.segments().get(state.segments().size() - 1).endOffset();
@@ -489,8 +495,8 @@ final class PartitionLog {
   }
 
   /**
-   * Whether to start a new segment, which fences off late writes and the extra entries of a longer
-   * replica.
+   * Whether a new segment must be started, so that readers ignore any delayed writes to the current
+   * segment, and any extra entries that another replica has in it.
    */
   private boolean needsOwnSegment() {
     return isRestoring()
@@ -723,8 +729,10 @@ final class PartitionLog {
   }
 
   /**
-   * The write state to preserve during passivation. Without a writer, a long replay is avoided by
-   * starting a new segment on resumption. Doing that on every start would bloat the manifest.
+   * The write state to preserve during passivation. Without an {@link EventWriter}, this class
+   * cannot save a snapshot, so an open segment with many events is marked to be sealed on
+   * resumption, which keeps later replays short. Starting a new segment on every resumption would
+   * bloat the manifest.
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
@@ -931,7 +939,8 @@ final class PartitionLog {
     long base = tail;
     long number = manifest.state().nextSegment();
     if (isRestoring() || isOpenSegmentMissing) {
-      // An incomplete replica may have segments that its manifest does not list yet.
+      // Skip segment numbers that may be in use: an incomplete replica may have segments
+      // that its manifest does not list yet.
       number = Math.max(number, ownership.recoveredMillis());
       long now = Math.max(NodeClock.millis(), restoredMillis());
       base = FirstOffset.afterRestore(tail, now);
@@ -962,7 +971,10 @@ final class PartitionLog {
     startSegment();
   }
 
-  /** Checks the recovered manifest for the events of the failed write. */
+  /**
+   * Continues after the manifest write that switches to a new segment has failed. The recovered
+   * manifest shows whether that write was stored anyway.
+   */
   private void afterFailedRoll() {
     if (manifest.state().openSegment().number() != segmentNumber) {
       nextSegment();
@@ -1120,7 +1132,7 @@ final class PartitionLog {
       writeTombstone(() -> purgeManifest(true, replyTo));
     } else {
       untilStored(
-          writer::sync, // a power loss must not bring back the partition without its objects
+          writer::sync, // make the tombstone durable before deleting archived objects
           () -> {
             var unused = Tombstones.deleteObjects(shared.archive(), id); // a sweep retries this
             cleaner.purge(own, reply);

@@ -16,8 +16,8 @@ final class PartitionSpace {
   private static final Duration MEASURE_AFTER = Duration.ofSeconds(1);
 
   /**
-   * The maximum number of repeated measurements while the node is compressing. They span more than
-   * the minute for which compression may be postponed in favor of publishers.
+   * How many times the sizes are measured again, once a second, while compression is pending. This
+   * covers the minute for which a burst of publishes can postpone compression.
    */
   private static final int REPEATS_MAX = 90;
 

@@ -26,7 +26,7 @@ final class Passivation {
   /** How long a partition is exempt from early passivation after an attempt found it busy. */
   private static final long RETRY_NANOS = Duration.ofSeconds(5).toNanos();
 
-  /** The rest of the partition. */
+  /** The operations of the partition actor that passivation needs. */
   interface Partition {
     /** Whether the partition accepts appends, and has no append or request in progress. */
     boolean isQuiet();
@@ -47,7 +47,7 @@ final class Passivation {
   private final long startedNanos = NodeClock.monotonicNanos();
   private final AtomicLong usedNanos = new AtomicLong(NEVER);
   private volatile long busyNanos = startedNanos - RETRY_NANOS;
-  private long housekeptMillis = NEVER; // when a query last ran housekeeping; reset on use
+  private long housekeptMillis = NEVER; // last housekeeping by an idle check; reset on use
   private long commands;
 
   /** Restores the state that was saved when the partition was last passivated, if any. */
@@ -123,7 +123,8 @@ final class Passivation {
       reply(command, false);
     } else {
       long asked = commands + 1;
-      // Any command handled before the channels reply may have given them new work.
+      // If the partition handles another command before its channels reply, treat it as
+      // busy, because that command may have given the channels new work.
       log.when(
           channels.nextChannelWork(),
           (due, failure) ->

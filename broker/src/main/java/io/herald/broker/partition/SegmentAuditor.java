@@ -110,7 +110,10 @@ final class SegmentAuditor {
     return open != null && open.number() == segment.number();
   }
 
-  /** With Cassandra, an actor writes the open segment, so it cannot be sealed on request. */
+  /**
+   * Whether the audit includes the open segment. Skipping lost messages requires sealing it on
+   * demand, which is not possible with Cassandra, where an actor writes the segment.
+   */
   private boolean mayCheckOpen(Segment open) {
     return log.isOpenSegmentMissing()
         || (log.shared.eventWriter().isPresent() && open.readableCount() > 0);
@@ -190,8 +193,8 @@ final class SegmentAuditor {
   }
 
   /**
-   * Finds the offset that a missing open segment must have reached, according to the manifest and
-   * the cursors. A log that seemed shorter would rewind the channels.
+   * Estimates the end of the log while the open segment's files are missing, as the highest offset
+   * in the manifest and the channels' cursors. With a lower end offset, the channels would rewind.
    */
   void findKnownEnd(LongConsumer then) {
     ManifestState manifest = log.manifest();

@@ -192,7 +192,7 @@ final class SegmentLifecycle {
         plan.compact()
             .map(first -> List.of(first.segment()))
             .orElse(isEviction ? plan.evict() : plan.delete());
-    double diskShare = // compression ratio, because the freed bytes are reported uncompressed
+    double diskShare = // compression ratio, to convert freed bytes to disk bytes
         (double) affected.stream().mapToLong(space::diskBytesOf).sum()
             / Math.max(1, SegmentPlanner.bytes(affected));
     LongConsumer report =

@@ -30,7 +30,10 @@ import java.util.stream.Stream;
  * </ol>
  */
 final class SegmentPlanner {
-  /** The number of segments per step that {@link DiskKeeper} can choose from in one round. */
+  /**
+   * The maximum number of segments that a partition offers to {@link DiskKeeper} for eviction or
+   * deletion in one round.
+   */
   private static final int RECLAIMABLE_MAX = 1024;
 
   /**
@@ -41,7 +44,7 @@ final class SegmentPlanner {
 
   private static final int SEGMENTS_PER_LIMIT = 4;
 
-  // A rewrite must free at least 1/n of the bytes, where n is one of these values.
+  // A compaction must free at least 1/n of a segment's bytes; these are the values of n.
   private static final int WORTHWHILE = 2;
   private static final int WORTHWHILE_WHEN_FULL = 8;
 
@@ -259,8 +262,9 @@ final class SegmentPlanner {
   }
 
   /**
-   * The oldest segments whose retention has ended, whether finished or not. An unfinished compacted
-   * segment is likely to remain, so it neither ends the list nor counts as freed space.
+   * The oldest segments whose retention has ended, whether finished or not. A compacted segment
+   * with unfinished messages will probably stay, so the search continues past it and does not count
+   * its bytes as freed.
    */
   private List<Segment> due() {
     List<Segment> due = new ArrayList<>();
@@ -376,7 +380,10 @@ final class SegmentPlanner {
     return archive.isEvicting() || !evictable.isEmpty();
   }
 
-  /** The segments that a step may compact. Only the last resort sacrifices archived history. */
+  /**
+   * The segments that may be compacted at this step of disk pressure. Archived segments, whose
+   * history would be lost, are compacted only at the last-resort step.
+   */
   private List<Segment> compactable(Step step, List<Deletion> deletions) {
     if (step == Step.COMPACT && bytes(finished) == 0) {
       return unfinished.stream().takeWhile(each -> !isInArchive(each)).toList();
@@ -435,7 +442,10 @@ final class SegmentPlanner {
         .findFirst();
   }
 
-  /** Looks for the shortest prefix that is worth rewriting. */
+  /**
+   * Looks for the fewest leading segments whose compaction would free at least {@code 1/freedOneIn}
+   * of their bytes, and returns the next step toward compacting them.
+   */
   private Optional<Compact> firstOf(List<Segment> segments, int freedOneIn) {
     if (cursors.needs().isEmpty()) {
       return segments.stream().findFirst().map(each -> new Compact(Compact.Kind.QUERY, each));
@@ -475,7 +485,7 @@ final class SegmentPlanner {
       return new Bounds(count == 0 ? 0 : segment.bytes(), true);
     }
     Usage usage = needs.measured().get(segment.number());
-    if (usage == null || count > usage.count()) { // a channel was rewound
+    if (usage == null || count > usage.count()) { // a higher count means a rewind
       return new Bounds(0, false);
     }
     long since = usage.count() - count;

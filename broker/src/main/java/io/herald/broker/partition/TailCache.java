@@ -7,8 +7,8 @@ import java.util.List;
 
 /**
  * The newest batches of a partition in memory, so that channels without a backlog never read from
- * disk. One partition uses at most a quarter of the node's budget. The last quarter is reserved for
- * the newest batch of each partition.
+ * disk. One partition uses at most a quarter of the node's cache budget. Once the budget is three
+ * quarters full, the remainder is reserved for the newest batch of each partition.
  */
 final class TailCache {
   /**
@@ -43,7 +43,8 @@ final class TailCache {
       dropOldest();
     }
     charge();
-    // Excludes this cache's own batch, which may be larger than the whole budget.
+    // Check whether the other caches alone exceed the budget. This cache is left out
+    // because a single batch may be larger than the whole budget.
     boolean isTooMuch = budget.effectiveBytes(0) - bytes > budget.bytesMax();
     if (isTooMuch && (!isOnlyCopy || batch.sizeBytes() > ONLY_COPY_BYTES)) {
       clear();
@@ -51,8 +52,9 @@ final class TailCache {
   }
 
   /**
-   * Whether this cache must evict older batches. An idle cache does not shrink when others need the
-   * memory, so a cache may overdraw the budget only by its topic's guaranteed minimum.
+   * Whether the node's cache budget is so full that this cache must evict older batches. An idle
+   * cache does not shrink when other caches need the memory, so a cache may exceed the budget only
+   * by its topic's guaranteed minimum.
    */
   private boolean isBudgetLow() {
     long all = budget.bytes() + uncharged;

@@ -207,7 +207,7 @@ final class Tiering {
         },
         () -> {
           uploading.remove(segment.number());
-          backOff(); // the event may still be stored, so only a sweep may delete the object
+          backOff(); // keep the object: the failed manifest write may still take effect
         });
   }
 
@@ -282,7 +282,10 @@ final class Tiering {
         });
   }
 
-  /** Acts on the verdict. If the segment is not evicted, the next housekeeping run retries. */
+  /**
+   * Deletes the segment's local copy if its archived object was verified. Otherwise, the next
+   * housekeeping run retries.
+   */
   private void checked(Segment segment, Verdict verdict, LongConsumer freed) {
     if (verdict == Verdict.EVICT) {
       purge(segment, freed);

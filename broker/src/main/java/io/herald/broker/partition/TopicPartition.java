@@ -480,7 +480,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
   private void onWritten(SegmentState segment) {
     LeadershipLostException.check(
-        ownership); // another node may have written in the meantime, so do not acknowledge
+        ownership); // if the leadership was lost, the batch must not be acknowledged
     MessageBatch batch = log.written(segment, channels.isHolding());
     if (phase == Phase.DELETING) {
       appends.redirect();
@@ -532,7 +532,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     recoverKeys();
     if (!isReady && (isTailEstimated || !log.isRestoring())) {
       isReady = true;
-      if (log.isShared()) { // a single node starts at zero, as nsqd does
+      if (log.isShared()) { // on a single node, counters restart at zero, as in nsqd
         stats.continueFrom(MESSAGES, log.publishedCount());
         stats.continueFrom(MESSAGE_BYTES, log.publishedBytes());
         stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
@@ -559,13 +559,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     OffsetRanges lostBefore = log.lost();
     log.manifestReplied(reply);
     if (!log.lost().isEmpty() && !log.lost().without(lostBefore).isEmpty()) {
-      channels.skipLost(); // even if the write seemed to fail but recovery then found it
+      channels.skipLost(); // also if a write that had seemed to fail recorded the loss
     }
     space.changed();
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
     } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
-      reject("the message log cannot be written"); // or the appends could wait very long
+      reject("the message log cannot be written"); // instead of letting appends wait
     }
     if (reply.isFailure() && channels.isHoldPending() && phase == Phase.ACTIVE) {
       stats.add(REFUSED, appends.rejectUnless("the message log cannot be written", any -> false));
@@ -1008,7 +1008,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       }
     }
 
-    /** Drops the requests that a channel has rejected, whose stages never complete. */
+    /**
+     * Stops tracking requests that already have a reply. If a channel rejects a request, the
+     * request's stage never completes, so its entry would leak.
+     */
     void housekeep() {
       waiting.values().removeIf(ReplyTarget::isAnswered);
     }

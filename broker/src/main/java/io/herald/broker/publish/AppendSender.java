@@ -22,7 +22,8 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * Sends the appends of one publisher, and resends those that a partition bounces.
+ * Sends the appends of one publisher, and resends those that a partition returns without storing
+ * them.
  *
  * <pre>
  *   send ──► Append ──► partition ──► Appended or Failed ──► Outcome
@@ -67,7 +68,7 @@ public final class AppendSender {
   /** The partition that a destination's in-flight appends were sent to. */
   private static final class Route {
     final Destination destination;
-    final int keyPartitions; // the topic's value when the destination was chosen
+    final int keyPartitions; // partition count for keys when the destination was chosen
     ActorRef<PartitionProtocol.Command> partition; // null until first available
     int unanswered;
     int toResend; // appends waiting to be sent or resent
@@ -220,7 +221,8 @@ public final class AppendSender {
     }
     Route route = answered.route;
     if (reply instanceof AppendReply.TopicGone) {
-      // The partition is moving or the topic was deleted. As in nsqd, publishing re-creates it.
+      // The partition is moving or the topic was deleted, so reopen the topic and resend.
+      // As in nsqd, publishing re-creates a deleted topic.
       answered.awaitResend();
       if (route.state == RouteState.IN_USE) {
         reopen(route);
@@ -284,8 +286,8 @@ public final class AppendSender {
   }
 
   /**
-   * Resends appends once the old actor has replied to all of them. Resending earlier could reorder
-   * them.
+   * Resends a route's appends once the partition's previous actor has replied to all of them.
+   * Resending earlier could reorder them.
    */
   private void resendIfDue(Route route) {
     boolean isDue = route.toResend > 0 && route.toResend == route.unanswered;

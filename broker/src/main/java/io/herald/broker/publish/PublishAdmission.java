@@ -55,7 +55,7 @@ public final class PublishAdmission {
    * limit check. Takes no {@link Demand}, which would cost an allocation per PUB.
    */
   public Verdict admitWithoutLimit(TopicName name, Headers headers, int messages) {
-    boolean hasHeaders = !headers.jsonByOffset().isEmpty(); // a key alone does not count
+    boolean hasHeaders = !headers.jsonByOffset().isEmpty(); // ignores partition keys
     OpenTopic topic = hasHeaders ? directory.find(name) : null;
     return topic != null && topic.isLowPriority(headers, messages) ? LOW_PRIORITY : Verdict.ADMIT;
   }
@@ -78,7 +78,8 @@ public final class PublishAdmission {
       return null;
     }
     if (topic != null) {
-      // Even if all publishes are rejected, this node must learn of a changed limit.
+      // Keep the topic open on this node, so that the node learns of a changed limit even
+      // if it is rejecting all publishes.
       var unused = directory.findOrOpen(name);
     }
     return topic;

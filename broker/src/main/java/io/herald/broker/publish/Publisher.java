@@ -145,7 +145,7 @@ public final class Publisher {
             admission.sent(
                 topic, messages.metadata().headers(), messages.count(), messages.bodyBytes());
     FramedMessages sent = isLow ? messages.forOverflow() : messages;
-    if (traffic.find(topic) == null) { // not tracked until the topic has opened
+    if (traffic.find(topic) == null) { // the topic is not open yet, so count afterward
       return send(topic, key, partition, sent, cancellation)
           .whenComplete((published, failure) -> count.run());
     }
@@ -181,8 +181,8 @@ public final class Publisher {
   /** The index of the messages' partition, or {@link PartitionChoice#ANY}. */
   static int partition(OpenTopic topic, String key, int wanted, FramedMessages messages) {
     PublishOptions options = new PublishOptions(key, messages.metadata().key());
-    // Only a redrive may target the overflow explicitly, to return messages that came
-    // from there.
+    // Only a redrive (which has no publisher name) may select the overflow partition
+    // explicitly, to return messages that came from that partition.
     boolean isAllowed =
         wanted != MessageId.OVERFLOW_PARTITION || messages.metadata().publisher().isEmpty();
     int normal =

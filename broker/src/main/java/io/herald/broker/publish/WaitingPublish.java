@@ -81,7 +81,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
   @Override
   public Behavior<Object> onMessage(Object message) {
     if (publish.cancellation().isCanceled()) {
-      sender.failWaiting(Cancellation.error()); // before anything can resend it
+      sender.failWaiting(Cancellation.error()); // first, so that the append is not resent
     }
     if (message instanceof AppendReply reply) {
       sender.replied(reply);
@@ -110,8 +110,8 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
   }
 
   /**
-   * Schedules a tick if needed, or stops when done. The only append waits for one event at a time,
-   * so at most one tick is ever pending.
+   * Schedules a tick if needed, or stops the actor once the publish has an outcome. The actor's
+   * single append waits for one event at a time, so at most one tick is ever pending.
    */
   private Behavior<Object> proceed() {
     if (sender.needsTick()) {
@@ -131,8 +131,9 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
   }
 
   /**
-   * Restarts the publish. Unlike for a connection, this is safe because the messages share one key
-   * and no later appends follow them.
+   * Starts the publish again after the topic's partitions have changed. This cannot reorder
+   * messages, as it could for a connection, because they all share one key and no later appends
+   * follow them.
    */
   @Override
   public void remapped() {

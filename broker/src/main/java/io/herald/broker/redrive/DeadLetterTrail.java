@@ -43,7 +43,9 @@ import java.util.function.Supplier;
 public record DeadLetterTrail(Broker broker, Executor executor) {
   private static final long SCAN_BYTES = 64 << 20;
 
-  /** A search starts this much earlier, because its start time comes from another node's clock. */
+  /**
+   * How much earlier than its start time a search begins, to allow for clock skew between nodes.
+   */
   private static final Duration MARGIN = Duration.ofSeconds(2);
 
   /**
@@ -149,7 +151,8 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
                               () -> search(topic, partition, filter, letter.at(), false));
                         }))
         .thenApply(hit -> hit.filter(copy -> isCopy(copy, letter)))
-        // The dead letter is worth showing even if the topic is gone, forbidden or unavailable.
+        // Ignore errors, so that the dead letter is still shown if its source topic is
+        // deleted, forbidden or unavailable.
         .exceptionally(failure -> Optional.empty());
   }
 

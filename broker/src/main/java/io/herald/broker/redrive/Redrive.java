@@ -124,7 +124,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
       TopicName deadLetterTopic, int partition, DeadLettersRead round) {
     List<Selected> letters = List.copyOf(selected);
     selected.clear();
-    if (cancellation.isCanceled()) { // safe here: all redriven dead letters are finished
+    if (cancellation.isCanceled()) { // stop only between rounds, when no work is half done
       throw isDryRun || redriven == letters.size()
           ? Cancellation.error()
           : BrokerException.unknown("the client has left");
@@ -137,7 +137,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
               + deadLetterTopic
               + " first");
     }
-    // The source may have been expanded or deleted since the last round.
+    // Reread the source topic, which may have been expanded or deleted since the last round.
     return broker
         .ask(topic, new ShowConfig())
         .thenCompose(
@@ -184,7 +184,8 @@ public final class Redrive implements DeadLetterScan.Visitor {
         spec.hasMovedKeys() && !key.isEmpty()
             ? spec.partitionOf(key)
             : MessageId.partition(letter.id());
-    // A re-created topic may have fewer partitions, and a retry must reach the same one.
+    // If the topic was re-created with fewer partitions, choose a substitute
+    // deterministically, so that a retry reaches the same partition and is deduplicated.
     return spec.has(index) ? index : key.isEmpty() ? 0 : spec.partitionOf(key);
   }
 

@@ -44,7 +44,10 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     MESSAGE_NOT_FOUND,
     /** The message is not deferred. The exception reports its actual state. */
     MESSAGE_NOT_DEFERRED,
-    /** The message does not block its key. The exception reports its actual state. */
+    /**
+     * The message is not blocking later messages with its key in an ordered channel. The exception
+     * reports the message's actual state.
+     */
     MESSAGE_NOT_BLOCKED,
     /** A partition is unresponsive or temporarily unavailable. The message identifies it. */
     NOT_AVAILABLE
@@ -61,7 +64,9 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return new BrokerException(Reason.NOT_STORED, why);
   }
 
-  /** Creates an error for an unknown outcome. {@code why} completes the sentence. */
+  /**
+   * Creates the error for a write whose outcome is unknown; {@code why} is appended as the reason.
+   */
   public static BrokerException unknown(String why) {
     return new BrokerException(Reason.OUTCOME_UNKNOWN, ErrorCode.OUTCOME_UNKNOWN + ": " + why);
   }

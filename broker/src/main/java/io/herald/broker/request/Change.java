@@ -54,7 +54,10 @@ public interface Change extends TopicRequest {
     }
   }
 
-  /** The opposite of {@link OpenChannels}. */
+  /**
+   * Waits until a partition has deleted a channel. Only ephemeral channels are deleted by this
+   * request; durable channels follow the topic's state.
+   */
   record CloseChannel(ChannelName channel) implements PartitionRequest, Change {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
@@ -78,7 +81,7 @@ public interface Change extends TopicRequest {
             partition.visit(
                 name, replyTo, (channel, emptied) -> channel.empty(tail, emptied::complete)));
       }
-      parts.add(partition.dropHeld()); // last, or the channels would deliver these messages
+      parts.add(partition.dropHeld()); // last, so that channels never deliver these
       partition.when(
           CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
           replyTo,
@@ -86,8 +89,9 @@ public interface Change extends TopicRequest {
     }
 
     /**
-     * The first failure, as a string. This makes {@link ReplyTarget#settle} report an unknown
-     * outcome, because other channels may already have been emptied.
+     * Success, or the first failure reduced to its message. Without its exception type, {@link
+     * ReplyTarget#settle} reports the failure as an unknown outcome, which is correct because other
+     * channels may already have been emptied.
      */
     private static StatusReply<Done> worst(List<StatusReply<Done>> outcomes) {
       return outcomes.stream()

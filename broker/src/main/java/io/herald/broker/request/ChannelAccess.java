@@ -92,7 +92,7 @@ public interface ChannelAccess {
   void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> refused);
 
   /**
-   * Retries or dead-letters blocked messages.
+   * Retries or dead-letters failed messages that are blocking their keys in an ordered channel.
    *
    * @param done runs once the change and the dead letters are persisted
    */

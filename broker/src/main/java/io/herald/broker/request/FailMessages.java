@@ -40,7 +40,8 @@ public record FailMessages(
     boolean isDeadLetterDenied)
     implements ChannelRequest, Change {
   /**
-   * Stands for whichever TCP consumer has the message in flight. No receipt contains this value.
+   * The {@code holder} value that stands for whichever TCP consumer has the message in flight. No
+   * polling client is given this token.
    */
   public static final long TCP_CONSUMER = -1;
 
@@ -83,8 +84,9 @@ public record FailMessages(
   }
 
   /**
-   * Accepts either timestamp: consumers see the publisher's, if there is one, whereas a peek shows
-   * the broker's.
+   * Whether the message at this offset has the expected timestamp. Both the publisher's and the
+   * broker's timestamp match, because consumers see the publisher's, if there is one, whereas a
+   * peek shows the broker's.
    */
   private boolean hasTimestamp(MessageBatch batch, long offset) {
     int position = batch.position(offset);

@@ -18,7 +18,10 @@ public final class ImportedRanges {
   /** The partition that receives imported messages. */
   public static final int PARTITION = 0;
 
-  /** A backlog has several ranges only if other messages were published during its import. */
+  /**
+   * The maximum number of offset ranges recorded for one channel's imported backlog. There are
+   * several only if other messages were published during the import.
+   */
   private static final int RANGES_MAX = 256;
 
   private static final String PREFIX = "imported-";

@@ -7,16 +7,16 @@ import io.herald.protocol.name.ChannelName;
 /** The part of a seek that happens in the channel; returns {@link SeekResult}. */
 public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy policy)
     implements ChannelTask {
-  /** Whether a seek may finish the messages before its offset. */
+  /** Whether a seek may mark the messages before its target offset as finished. */
   public enum Direction {
     /**
-     * Never: the target is the start of the retained range. Earlier messages that compaction has
-     * kept are part of the replay.
+     * Never skips messages, because the target is the start of the retained range. Earlier messages
+     * that compaction has kept are part of the replay.
      */
     BACKWARD,
-    /** Always: the target is the end. */
+    /** Always skips the unfinished messages, because the target is the end of the log. */
     FORWARD,
-    /** Only if the channel has not read up to the offset yet. */
+    /** Skips the earlier messages only if the channel has not read up to the target offset yet. */
     EITHER
   }
 
@@ -40,7 +40,7 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
     if (policy == DiscardPolicy.DRY_RUN) {
       replyTo.answer(effect);
     } else if (policy == DiscardPolicy.REFUSE && effect.skipped() > 0) {
-      // The caller's dry run has just found that no messages would be skipped.
+      // The caller's dry run found no messages to skip, so the channel has moved since.
       replyTo.refuse(Reason.NOT_AVAILABLE, "the channel was moved in the meantime; try again");
     } else {
       access.seek(seek, replyTo::answer, replyTo::refuse);

@@ -200,7 +200,7 @@ public interface PartitionAccess {
     public void handle(ChannelAccess access, ReplyTarget replyTo) {
       try {
         visitor.accept(access, seen);
-      } catch (RuntimeException failure) { // harmless, because the visit changes nothing
+      } catch (RuntimeException failure) { // safe to catch: the visitor only reads
         seen.completeExceptionally(failure);
       }
     }

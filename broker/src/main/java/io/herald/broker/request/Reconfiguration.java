@@ -174,8 +174,8 @@ public interface Reconfiguration extends Change, Retryable {
     }
 
     /**
-     * Without start offsets, only partition 0 is required, so that the consumers of an existing
-     * channel can reach the remaining partitions while others are unavailable.
+     * Without start offsets, only partition 0 must be available, so that consumers can subscribe to
+     * an existing channel even while some of the topic's partitions are down.
      */
     @Override
     public int[] requiredPartitions(TopicSpec topic) {

@@ -138,7 +138,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
       send();
     } else if (message instanceof Expected told) {
       expected = told;
-      mayTopicHaveStored |= told.isStored(); // sticky, because a retry reports false
+      mayTopicHaveStored |= told.isStored(); // stays true even if a retry stores nothing
     } else if (message instanceof Answered answered) {
       answers.putIfAbsent(answered.partition(), answered.answer());
       refusals.remove(answered.partition()); // it succeeded on retry

@@ -26,8 +26,8 @@ public final class Settlement {
   public static final byte READY = 3;
 
   /**
-   * RDY {@link #argument}, which the channel must confirm. Used by connections to several
-   * partitions, and for backpressure.
+   * RDY {@link #argument}, which the channel must confirm with a reply. Used when a connection
+   * consumes from several partitions, and for backpressure.
    */
   public static final byte READY_ANSWERED = 4;
 

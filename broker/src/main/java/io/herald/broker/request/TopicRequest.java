@@ -15,9 +15,9 @@ import java.util.stream.IntStream;
  */
 public interface TopicRequest extends NodeMessage {
   /**
-   * The events for a request that could affect newer messages if it arrived late. They change
-   * nothing except the topic's revision, so that the topic and its partitions reject all earlier
-   * attempts.
+   * A no-op event that only increments the topic's revision. A request that removes or skips
+   * messages stores it, so that the topic and its partitions reject any delayed earlier attempt,
+   * which could affect newer messages.
    */
   List<TopicEvent> FENCE = List.of(new TopicEvent.TopicConfigured(SettingValues.NONE));
 

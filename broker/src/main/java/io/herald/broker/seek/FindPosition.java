@@ -23,7 +23,10 @@ import java.util.function.LongUnaryOperator;
  */
 public record FindPosition(SeekTarget target, int partition)
     implements PartitionRequest, Retryable {
-  /** An offset is meaningful in only one partition. */
+  /**
+   * Selects the partitions to query. Partition 0 includes the overflow partition, as it does for
+   * consumers, unless the target is an offset, which is meaningful in only one partition.
+   */
   @Override
   public int[] partitionsIn(TopicSpec topic) {
     return target.isOffset()
@@ -37,7 +40,8 @@ public record FindPosition(SeekTarget target, int partition)
       replyTo.refuse(Reason.INVALID, "topic: ephemeral topics have no retained messages");
       return;
     }
-    // The first channel may start at any message, including those retained for it.
+    // A topic without channels blocks its messages from delivery, but its first channel may
+    // still start at any of them.
     boolean awaitsChannel = access.channels().isEmpty() && !access.topic().paused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();

@@ -45,8 +45,9 @@ final class SeekRule {
   }
 
   /**
-   * Compaction keeps unfinished messages that are older than the retained range, so a seek to the
-   * start of that range must not finish them.
+   * Decides whether the seek may skip the messages before its target. A seek to the start of the
+   * retained range must not, because compaction keeps unfinished messages that are older than that
+   * range.
    */
   private static Direction direction(SeekTarget target, Position position) {
     if (target.kind() == Kind.END) {

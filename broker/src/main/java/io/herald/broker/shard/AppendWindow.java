@@ -30,7 +30,8 @@ final class AppendWindow {
   private long lastToken;
 
   /**
-   * The first token that the partition rejected. The partition writes none of the later appends.
+   * The token of the first append that the partition returned unstored because it was stopping. The
+   * partition writes none of the later appends.
    */
   private long firstRejectedToken = Long.MAX_VALUE;
 

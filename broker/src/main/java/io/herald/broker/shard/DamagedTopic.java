@@ -42,8 +42,9 @@ final class DamagedTopic {
         state = state.apply(new TopicEvent.ChannelCreated(channel));
       }
     }
-    // The revision counts events, so lost events lower it. A revision below the one at
-    // which a channel was created would later cause that channel's deletion.
+    // Lost events lower the topic's revision, which counts events. Raise it if it is
+    // below the manifest's revision, because the partition could otherwise delete
+    // channels that were created at a higher revision.
     return state.revision() < manifest.revision()
         ? state.recoveredAt(NodeClock.millis(), state.spec())
         : state;

@@ -28,7 +28,10 @@ import java.util.stream.Stream;
  * must start again. Thread-safe.
  */
 final class IdleTopics implements TopicLoader.Activity {
-  /** Up to this many running partitions neither delay a transfer nor use much memory. */
+  /**
+   * Up to this many partitions, early passivation is not worthwhile, because they neither delay a
+   * leadership transfer nor use much memory.
+   */
   static final int FEW = 64;
 
   private static final int AT_ONCE = 32;
@@ -41,8 +44,8 @@ final class IdleTopics implements TopicLoader.Activity {
   private static final Duration HEAD_START = Duration.ofSeconds(3);
 
   /**
-   * Time limit for preparing a transfer, which leaves a stopping node enough time for the transfers
-   * themselves.
+   * Time limit for passivating unused topics before a leadership transfer, which leaves a stopping
+   * node enough time for the transfers themselves.
    */
   private static final Duration PREPARATION_MAX = Duration.ofSeconds(6);
 
@@ -72,7 +75,7 @@ final class IdleTopics implements TopicLoader.Activity {
 
   @Override
   public Duration found(List<TopicName> topics, List<String> logs) {
-    if (isShared) { // the embedded store does both before it accepts clients
+    if (isShared) { // with the embedded store, this happens during startup
       shared.heap().loading(logs);
       shared.listener().topicsFound(topics);
     }
@@ -102,7 +105,7 @@ final class IdleTopics implements TopicLoader.Activity {
 
   @Override
   public boolean shouldYield() {
-    boolean isUrgent = mayFreeSpaceSoon(); // publishers may be waiting
+    boolean isUrgent = mayFreeSpaceSoon(); // publishers may be waiting for disk space
     return !isUrgent && areMany() && shared.activity().isAnyUsed(earlyTimeout);
   }
 

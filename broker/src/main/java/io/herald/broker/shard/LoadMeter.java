@@ -99,8 +99,9 @@ public final class LoadMeter {
   }
 
   /**
-   * The number of finished or emptied messages. It can be negative, by up to the channel's initial
-   * message count.
+   * The number of messages that a channel has finished or emptied. Only differences are meaningful:
+   * the result is too low by up to the backlog that the channel started with, so it can be
+   * negative.
    */
   private static long finished(ChannelStats channel, int index) {
     return channel.value(index, MESSAGES)

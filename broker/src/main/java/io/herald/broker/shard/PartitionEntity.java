@@ -260,8 +260,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /**
-   * Wakes the topic if it has been silent. Only the topic can passivate a partition, so a topic
-   * that has stopped without its partitions must be restarted.
+   * Starts the topic's actor if it has sent nothing since the last check. Only the topic can
+   * passivate a partition, so this partition would run forever if the topic had stopped without it.
    */
   private void onOrphanCheck() {
     if (!hasHeardFromTopic && phase == Phase.LIVE && !topic.isEphemeral()) {
@@ -283,7 +283,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
             OrphanCheck.INSTANCE);
   }
 
-  /** Stops this actor. The shard host buffers later commands for its successor. */
+  /**
+   * Stops this actor. The shard host buffers later commands until the partition is started again.
+   */
   private Behavior<Command> stop() {
     shards.tell(new ShardHost.Hold(key(), HasLeft.INSTANCE));
     return Behaviors.stopped();
@@ -351,7 +353,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private Behavior<Command> onPurged() {
-    Behavior<Command> stopped = stop(); // before the topic can be re-created
+    Behavior<Command> stopped = stop(); // first, because the topic may be re-created
     shared.activity().forget(key());
     shared.stats().removePartition(topic, index, channel -> {});
     shared.heap().release(topic);
@@ -377,9 +379,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /**
-   * Whether a command is for this incarnation of the topic. If not, asks the topic, which alone can
-   * tell whether the command or this partition is stale, because incarnations come from the clocks
-   * of different nodes.
+   * Whether a command is for this partition's incarnation of the topic. If not, asks the topic for
+   * its current incarnation. Comparing the two numbers cannot show which is newer, because they
+   * come from the clocks of different nodes.
    */
   private boolean isCurrent(long incarnation) {
     if (incarnation != described.incarnation()) {

@@ -149,7 +149,10 @@ final class RecoveredShard {
                 });
   }
 
-  /** Completes the inventory, and returns the missing topics. */
+  /**
+   * Builds an {@code Inventory} of the shard's partitions from the store's persistence IDs. Returns
+   * the topics that have partitions or a lookup registry entry, but no stored state.
+   */
   private Set<TopicName> listed(
       List<String> ids, Predicate<TopicName> isInShard, Set<Integer> unavailableBefore) {
     Set<Integer> omitted = new HashSet<>(unavailableShards.get());
@@ -216,7 +219,11 @@ final class RecoveredShard {
         system.scheduler());
   }
 
-  /** Writes a tombstone for the archive first, and purges the manifest last. */
+  /**
+   * Deletes the data of a deleted topic's partition. First writes a tombstone, so that its archived
+   * objects are deleted later. The manifest is deleted last, so that an interrupted purge is
+   * retried.
+   */
   private CompletionStage<Done> purge(PartitionId id, Description topic, List<String> ids) {
     if (isStopped
         || (topic instanceof Described now && now.topic().incarnation() == id.incarnation())) {
@@ -252,7 +259,7 @@ final class RecoveredShard {
           TopicSpec announced = known.announced().getOrDefault(topic, TopicSpec.UNSPECIFIED);
           Optional<String> reason =
               shared.directory().unavailableReason(topic, announced.indexes());
-          if (reason.isPresent()) { // a new incarnation would hide that partition forever
+          if (reason.isPresent()) { // fail, or an unavailable partition could be orphaned
             return CompletableFuture.failedStage(BrokerException.notStored(reason.get()));
           } else if (!unavailableShards.get().containsAll(known.omitted())) {
             listAgain(latest);
@@ -275,8 +282,8 @@ final class RecoveredShard {
   }
 
   /**
-   * The partitions that may exist. The listing alone is not enough, because it omits any shard
-   * whose replicas do not respond.
+   * The partitions of the topic that may exist. Those in {@code listed} may not be all, because a
+   * listing of the store omits any shard whose replicas do not respond.
    */
   static Set<PartitionId> candidates(
       TopicName topic, TopicState stored, List<PartitionId> listed, TopicSpec announced) {

@@ -52,7 +52,10 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
 
   /** Tells the proxy to stop once its pending appends have replies, and gives the reason. */
   enum End implements PartitionProtocol.Command {
-    /** The partition has stopped or is no longer used, and its node replies to every append. */
+    /**
+     * The partition has stopped or is no longer used. Its node is alive and will reply to every
+     * pending append.
+     */
     ORDERLY,
     /** The partition has been replaced, or cannot be reached. Its node may be dead. */
     LOST
@@ -197,9 +200,9 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
   }
 
   /**
-   * Waits for late replies. {@link io.herald.broker.api.UndeliveredResponder} replies to commands
-   * that reach the other node after the partition has stopped, and those replies may arrive after
-   * the termination notice.
+   * Ends the subscriptions, and stops this proxy once the in-flight appends have replies. {@link
+   * io.herald.broker.api.UndeliveredResponder} replies to commands that reach the other node after
+   * the partition has stopped, and those replies may arrive after the notice that it has stopped.
    */
   private Behavior<PartitionProtocol.Command> onEnd(End how) {
     isGone = true;
@@ -254,7 +257,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     private final MessageCounts messages;
     private final TimerScheduler<Object> timers;
     private ActorRef<ChannelProtocol.Command> channel; // null until subscribed
-    private boolean hasEnded; // the connection has been notified
+    private boolean hasEnded; // if true, stopping must not trigger a resubscription
 
     private RemoteConsumer(
         ActorContext<Object> context,

@@ -69,8 +69,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(3);
 
   /**
-   * Longer than a failover, but shorter than the callers' timeouts, so that callers receive the
-   * reason for a failure.
+   * The request timeout. It is longer than a failover, but shorter than the callers' own timeouts,
+   * so that callers receive the reason for a failure.
    */
   private static final Duration TIMEOUT = Duration.ofSeconds(25);
 
@@ -89,13 +89,13 @@ public final class Shards implements Topics.Router, Topic.Host {
   private final ActorRef<ShardHost.Command> host;
   private final ActorRef<Locator.Command> locator;
   private final Map<String, ReadFailure> unreadable = new ConcurrentHashMap<>(); // by topic
-  private final Set<TopicName> unloaded = ConcurrentHashMap.newKeySet(); // see expect
+  private final Set<TopicName> unloaded = ConcurrentHashMap.newKeySet(); // filled by expect()
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
-  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // led shards
+  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // if led here
   private final IdleTopics idle;
   private final Set<Integer> led = ConcurrentHashMap.newKeySet();
-  private final Set<Integer> silent = ConcurrentHashMap.newKeySet(); // see Locator.create
+  private final Set<Integer> silent = ConcurrentHashMap.newKeySet(); // shards with a silent leader
   private volatile boolean isStarted;
   private volatile boolean isLoading;
 
@@ -125,8 +125,8 @@ public final class Shards implements Topics.Router, Topic.Host {
                         .or(
                             () ->
                                 Optional.ofNullable(unreadable.get(key.topic()))
-                                    // With a shared store, clients wait, because another leader may
-                                    // be able to read it.
+                                    // With a shared store, do not fail clients, because
+                                    // another leader may be able to read the topic.
                                     .filter(failure -> !isShared())
                                     .map(ReadFailure::reason)));
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
@@ -304,7 +304,8 @@ public final class Shards implements Topics.Router, Topic.Host {
     } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
       return DamagedTopic.repair(this, topic, stored);
     } else if (isListed && stored.phase() == TopicState.Phase.NONE) {
-      // A crash has left the topic's log empty, but the topic is already announced.
+      // Create the topic again: a crash has left its event log empty, but it has
+      // already been announced to lookup clients.
       var spec = TopicSpec.of(shared.settings().get().cluster().defaultPartitions());
       return CompletableFuture.completedStage(
           stored.apply(new TopicEvent.TopicCreated(NodeClock.millis(), spec)));
@@ -376,7 +377,7 @@ public final class Shards implements Topics.Router, Topic.Host {
     } else if (isShared()) {
       shared.listener().topicAbsent(topic);
     } else if (state.isLive()) {
-      shared.stats().traffic().opened(topic, state.settings()); // even without a gateway
+      shared.stats().traffic().opened(topic, state.settings()); // even if no client uses it
       shared.stats().expectPartitions(topic, state.spec().indexes());
     } else {
       shared.stats().traffic().closed(topic);
@@ -402,7 +403,7 @@ public final class Shards implements Topics.Router, Topic.Host {
             topic,
             partition.partition(),
             channel -> {
-              if (channel.isEphemeral()) { // it does not move with the partition
+              if (channel.isEphemeral()) { // ephemeral channels do not move with the partition
                 shared.listener().channelDeleted(topic, channel);
               }
             });

@@ -82,11 +82,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private final AtomicBoolean isDeleted = new AtomicBoolean(); // read by the proxies
   private ActorRef<TopicProtocol.Command> topic; // null while no topic actor is watched
   private TopicProtocol.Attached latest; // null until the topic has responded
-  private Demand demand = Demand.WAITING; // null once no route is missing
+  private Demand demand = Demand.WAITING; // how urgently routes are needed; null = none missing
   private Set<Request> requested = Set.of();
   private boolean areRequestsUrgent;
   private Optional<Topics.Creation> creation; // if empty, a missing topic is treated as deleted
-  private boolean isOpen; // as last reported
+  private boolean isOpen; // whether the topic was last reported as open
   private boolean isReleased; // if true, only waits for its proxies to stop
   private int proxies;
 
@@ -175,7 +175,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  /** Withdraws the requests and watches, and rejects the waiting subscriptions. */
+  /**
+   * When the gateway stops, cancels its route lookups and actor watches, and rejects the waiting
+   * subscriptions.
+   */
   @Override
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
@@ -242,18 +245,19 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   /**
-   * Whether a partition must not be used until the topic actor is located, because this node would
-   * miss the topic's changes. Partitions in other shards are exempt, because they must stay
-   * available while the topic's shard fails over.
+   * Whether a partition must not be used yet, because the topic's actor has not been located and
+   * this node would miss changes to the topic. This applies only to partitions in the topic's own
+   * shard. Partitions in other shards must stay available while the topic's shard fails over.
    */
   private boolean awaitsTopic(int index) {
     return topic == null && shardOf(index) == shards.shardOf(TopicOrPartition.of(name));
   }
 
   /**
-   * Whether the topic can be reported as open. It opens only when all its partitions in some shard
-   * are located. These start together, and waiting for them keeps publishers from switching
-   * partitions right away. It then stays open while any partition is reachable.
+   * Whether the topic can be reported as open. It opens once, for at least one shard, all of the
+   * topic's partitions in that shard are located. A shard's partitions start together, and waiting
+   * for all of them keeps publishers from switching partitions right away. The topic then stays
+   * open while any partition is reachable.
    */
   private boolean isUsable() {
     Set<Integer> incomplete = new HashSet<>();
@@ -346,8 +350,9 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   /**
-   * Rejects the subscriptions that are waiting for a shard. An unanswered SUB fails, whereas
-   * established consumers resubscribe and keep waiting.
+   * Rejects the subscriptions that are waiting for a partition in an unavailable shard. A client's
+   * initial SUB then fails, whereas the connection of an established consumer resubscribes and
+   * keeps waiting.
    */
   private void rejectSubscriptions(int shard, String reason) {
     for (TopicProtocol.Subscribe each : List.copyOf(unlocated)) {

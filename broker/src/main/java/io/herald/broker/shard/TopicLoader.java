@@ -72,7 +72,10 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     /** Whether clients need the CPU. */
     boolean shouldYield();
 
-    /** Lets a topic do its work and stop again; completes soon, and never fails. Thread-safe. */
+    /**
+     * Called after the loader has started a topic, to passivate it again if it is idle. Completes
+     * soon, and never fails. Thread-safe.
+     */
     CompletionStage<?> started(TopicName topic, boolean isDue);
   }
 
@@ -82,13 +85,15 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   record Leads(int shard, boolean isLeader) implements Command {}
 
   /**
-   * These topics must start too, although their shard has lost them; see {@link RecoveredShard}.
+   * Asks the loader to start topics whose stored state was lost in a recovery, so that they are
+   * rebuilt; see {@link RecoveredShard}.
    */
   record Missing(Set<TopicName> topics) implements Command {}
 
   /**
-   * The result of a listing. {@code logs} covers all shards that this node leads, {@code shards}
-   * are those not listed before, and {@code failure} is null on success.
+   * The result of listing the store's persistence IDs. {@code logs} has the IDs in all shards that
+   * this node leads, {@code shards} are the shards listed for the first time, and {@code failure}
+   * is null on success.
    */
   private record Listed(Set<Integer> shards, List<String> logs, Throwable failure)
       implements Command {}
@@ -104,7 +109,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     RETRY
   }
 
-  /** A topic to start on behalf of these shards. */
+  /** A topic to start. It is skipped if this node no longer leads any of {@code shards}. */
   private record Start(TopicName topic, Set<Integer> shards, boolean isDue) {}
 
   static final int BATCH = 16;
@@ -331,7 +336,10 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     }
   }
 
-  /** Fills a batch from both queues, so that neither can starve the other. */
+  /**
+   * Starts the next batch of topics. Takes both passivated topics that have work and topics not
+   * loaded since an election, so that neither kind can starve the other.
+   */
   private void startBatch() {
     batchNanos = NodeClock.monotonicNanos();
     fillBatch(due, BATCH / 2);

@@ -33,8 +33,9 @@ public final class ArchiveStats {
   private record Failure(String reason, long nanos) {}
 
   /**
-   * How long a failure is reported; longer than the pauses between retries. The error must expire,
-   * because a failed read for a request is never retried.
+   * How long a failure is reported; longer than the pauses between retries. A failure must expire,
+   * because some operations, such as a read for a client's request, are never retried, so no
+   * success would clear it.
    */
   private static final long ERROR_NANOS = Duration.ofMinutes(3).toNanos();
 
@@ -67,7 +68,8 @@ public final class ArchiveStats {
   }
 
   /**
-   * Sets a problem that lasts until it is replaced; an empty string ends it.
+   * Records an ongoing archive problem, which is reported until it is replaced for the same {@code
+   * subject}; an empty string clears it.
    *
    * @return whether this is a change
    */

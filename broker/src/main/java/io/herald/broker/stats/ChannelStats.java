@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 public final class ChannelStats extends PartitionedCounts {
   private static final List<Double> DELAY_QUANTILES = List.of(0.5, 0.95, 0.99);
 
-  /** How long after its last request an HTTP consumer is assumed to exist. */
+  /** How long an HTTP consumer counts as active after its last poll. */
   private static final Duration POLLED_FOR = Duration.ofSeconds(30);
 
   private final ChannelName name;

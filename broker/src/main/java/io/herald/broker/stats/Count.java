@@ -43,8 +43,8 @@ public enum Count {
   /** Expired before delivery, since the channel was created. */
   EXPIRED("expired_count"),
   /**
-   * Finished on the attempt at which the consumer's client library discards a message by default,
-   * so probably never processed.
+   * Messages that were probably never processed, because they were finished on the delivery attempt
+   * at which the consumer's client library discards a message by default.
    */
   GAVE_UP("gave_up_count"),
   /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */

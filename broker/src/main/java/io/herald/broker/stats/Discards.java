@@ -36,7 +36,7 @@ public final class Discards {
 
   /**
    * Where messages were discarded: a channel, or the topic itself if {@code channel} is empty. If
-   * both fields are empty, it stands for all sources that are not listed individually.
+   * both fields are empty, the record stands for all sources that are not listed individually.
    */
   public record Source(String topic, String channel) {
     public static final Source OTHERS = new Source("", "");

@@ -19,7 +19,7 @@ public final class DiskStats {
   private volatile Compression compression = Compression.NONE;
   private volatile PeerDisks peers = PeerDisks.NONE;
 
-  /** Sets the source of the groups in {@link #reclaimableBytes}. */
+  /** Sets how {@link #reclaimableBytes} finds the Raft group of a partition. */
   public void replicatedTo(PeerDisks source) {
     peers = source;
   }
@@ -40,7 +40,6 @@ public final class DiskStats {
     return byGroup;
   }
 
-  /** Sets the source of {@link #compression()}. */
   public void compressedBy(Compression source) {
     compression = source;
   }
@@ -65,7 +64,6 @@ public final class DiskStats {
         now.pendingBytes());
   }
 
-  /** Sets the source of {@link #isSlow}. */
   public void slowness(BooleanSupplier source) {
     slowness = Optional.of(source);
   }

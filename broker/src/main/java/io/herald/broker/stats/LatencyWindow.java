@@ -20,7 +20,10 @@ import java.util.stream.LongStream;
  * <p>Buckets are allocated only for powers that occur, so that every channel can have a window.
  */
 public final class LatencyWindow {
-  /** The precision for values accurate to 1 percent. */
+  /**
+   * The {@code precision} (bits of bucket index per power of two) at which latencies are accurate
+   * to 1 percent.
+   */
   static final int EXACT = 7;
 
   private static final int POWERS = 46;

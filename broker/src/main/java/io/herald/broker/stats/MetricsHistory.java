@@ -58,8 +58,8 @@ public final class MetricsHistory {
   private static final long SPAN_BYTES_MAX = 48 << 20;
 
   /**
-   * Delay before a sample is shown, so that all nodes have stored it. Otherwise, sums would dip
-   * briefly.
+   * Delay before a sample is shown, so that all nodes have stored their samples for the same
+   * interval. Otherwise, cluster-wide totals would dip briefly.
    */
   private static final int LATE_SECONDS = 2;
 
@@ -225,7 +225,7 @@ public final class MetricsHistory {
         written = 0;
       }
       Path to = file;
-      file = null; // if this write fails, start a new file: a torn sample hides later ones
+      file = null; // after a failed write, start a new file: reads stop at a torn sample
       Files.write(to, bytes(whole), CREATE, APPEND);
       file = to;
       written++;

@@ -20,7 +20,7 @@ public abstract class PartitionedCounts {
 
   PartitionedCounts() {}
 
-  /** A partition's counters, created on first use. The writer retains the reference. */
+  /** A partition's counters, created on first use. The partition keeps and updates them. */
   public final synchronized Counts partition(int index) {
     int position = position(parts, index);
     if (position >= 0) {

@@ -20,7 +20,7 @@ public enum Stuck {
   /** The messages are dead letters that are waiting to be redriven. */
   DEAD_LETTERS,
   BLOCKED_KEYS,
-  /** See {@link Count#ORDER_LIMIT}. */
+  /** An ordered channel has stopped reading ahead to save memory; see {@link Count#ORDER_LIMIT}. */
   ORDER_LIMIT,
   /** The oldest message has waited for over five minutes, whatever the cause. */
   LAG,

@@ -8,7 +8,7 @@ import java.util.Optional;
  * time. Only one thread at a time may add samples, but any thread may read the trend.
  */
 final class TrendRecorder {
-  /** The number of consecutive samples after which a state is considered lasting. */
+  /** How many consecutive samples it takes to report a backlog as growing, or as never emptying. */
   static final int LASTING_SAMPLES = 3;
 
   private static final int TIMEOUTS_ONE_IN = 100;

@@ -33,7 +33,7 @@ final class StatsdLines {
   private List<String> lines = new ArrayList<>();
 
   /**
-   * Prepares the first round.
+   * Creates a builder that has reported no counts yet.
    *
    * @param prefix prepended to each name; either empty or ending in a dot
    */

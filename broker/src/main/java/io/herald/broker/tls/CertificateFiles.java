@@ -128,7 +128,7 @@ public final class CertificateFiles<T> {
     try {
       return Files.readAllBytes(file);
     } catch (IOException unreadable) {
-      return new byte[0]; // the loader reports it
+      return new byte[0]; // the loader reports the unreadable file
     }
   }
 }

@@ -18,7 +18,7 @@ public final class HandshakeFailure {
   }
 
   private static String reason(Throwable failure) {
-    Throwable first = failure; // the wrappers only add Java class names
+    Throwable first = failure; // use the root cause; wrappers add only class names
     while (first.getCause() != null) {
       first = first.getCause();
     }

@@ -110,7 +110,7 @@ public final class ServerTls implements AutoCloseable {
     TrustManager[] trust =
         settings.tlsClientAuthPolicy() == TlsSettings.ClientAuthPolicy.REQUIRE_VERIFY
             ? KeyMaterial.trustedCas(settings.tlsRootCaFile())
-            : KeyMaterial.trustAll(); // as in nsqd, "require" does not verify
+            : KeyMaterial.trustAll(); // nsqd's "require" policy accepts any certificate
     return new Loaded(
         KeyMaterial.context(Path.of(settings.tlsCert()), Path.of(settings.tlsKey()), trust));
   }

@@ -162,7 +162,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
     Set<String> problems = new TreeSet<>(listing.problems());
     failure.ifPresent(it -> problems.add("cannot store the channels: " + it.getMessage()));
     if (listing.holdsDelivery()) {
-      retries = 0; // reset the backoff, because delivery is blocked
+      retries = 0; // retry soon, because delivery waits for this discovery
     }
     boolean isOutOfTime =
         NodeClock.monotonicNanos() - startedNanos >= known.retryTimeout().toNanos();
@@ -230,7 +230,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
         });
   }
 
-  /** Sends a change to the topic; {@code next} runs outside this actor. */
+  /** Sends a change to the topic, then calls {@code next} outside this actor with any failure. */
   private void ask(TopicRequest change, Consumer<Optional<Throwable>> next) {
     ActorRef<StatusReply<PartitionResults>> answered =
         getContext()

@@ -28,7 +28,7 @@ final class Convergence {
   private static final int GATEWAYS_PER_NODE = 3;
 
   private final Map<Integer, Converged> reports = new HashMap<>();
-  private final BitSet reminded = new BitSet(); // partitions reminded since their last report
+  private final BitSet reminded = new BitSet(); // partitions for which tryRemind returned true
   private final Map<ActorRef<Notice>, Long> gateways = new LinkedHashMap<>(); // oldest first
 
   /** Records a partition's report. After a partition restarts, its revision may go backward. */

@@ -16,8 +16,8 @@ final class NewTopic {
   private NewTopic() {}
 
   /**
-   * The events, starting with {@link TopicEvent.TopicCreated}. An inherited setting may add an
-   * overflow partition.
+   * Returns the events that create the topic, starting with {@link TopicEvent.TopicCreated}. A
+   * setting inherited from another server may add an overflow partition.
    */
   static List<TopicEvent> events(TopicName name, TopicSpec spec, Listing listing, long nowMillis) {
     List<TopicEvent> events = new ArrayList<>();
@@ -26,7 +26,7 @@ final class NewTopic {
             nowMillis, name.isEphemeral() ? new TopicSpec(1, spec.isOrdered()) : spec));
     listing.channels().stream().sorted().map(TopicEvent.ChannelCreated::new).forEach(events::add);
     if (!listing.isComplete()) {
-      boolean holds = listing.holdsDelivery() && !name.isEphemeral(); // it would drop messages
+      boolean holds = listing.holdsDelivery() && !name.isEphemeral(); // blocking would drop data
       SettingValues discovering = SettingValues.of(TopicSettings.discovering(true));
       events.add(
           new TopicEvent.TopicConfigured(

@@ -82,7 +82,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
      */
     void unreadable(TopicOrPartition key, Optional<String> reason);
 
-    /** Reports that a topic has opened, has new partitions or settings, or does not exist. */
+    /**
+     * Tells this node that a topic has opened, has new partitions or settings, or does not exist.
+     */
     void announce(TopicName topic, TopicState state);
   }
 
@@ -132,7 +134,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   /**
    * Creates the actor.
    *
-   * @param ownership stored events are accepted only while this is valid
+   * @param ownership this node's leadership of the shard; a write counts as stored only while the
+   *     leadership is valid
    */
   public static Behavior<Command> create(
       TopicContext shared, TopicName name, Ownership ownership, Host host) {
@@ -321,7 +324,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       return Optional.ofNullable(shared.reserve().refusal(key()));
     }
 
-    /** Ephemeral channels are not in the stored state, so they are taken from the statistics. */
+    /**
+     * Reserves heap for new partitions and channels. Existing ephemeral channels are not in the
+     * stored state, so their names come from the statistics.
+     */
     @Override
     public Optional<String> reserve(TopicState topic, TopicSpec spec, Set<ChannelName> channels) {
       TopicStats stats = shared.stats().topics().get(name);

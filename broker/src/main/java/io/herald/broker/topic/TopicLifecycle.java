@@ -127,9 +127,7 @@ final class TopicLifecycle {
 
     long monotonicMillis();
 
-    /**
-     * Why one of these partitions is known to be unavailable; empty if they are worth waiting for.
-     */
+    /** Why one of these partitions is known to be unavailable; empty if none is known to be. */
     Optional<String> unavailableReason(int... partitions);
 
     /** Why the disk has no room for a new topic; empty if it has. */
@@ -155,7 +153,10 @@ final class TopicLifecycle {
   /** The result of {@link Store}; empty if it has failed, with an unknown outcome. */
   record Stored(Optional<TopicState> state) implements Command {}
 
-  /** Confirms a {@link Hold}: the host has delivered all earlier commands and buffers new ones. */
+  /**
+   * Confirms a {@link Hold}: the {@code ShardHost} has delivered all earlier commands to the topic,
+   * and now buffers new ones.
+   */
   record Held(long round) implements Command {}
 
   record Purged() implements Command {}
@@ -172,7 +173,7 @@ final class TopicLifecycle {
   record ToPartition(int index, long incarnation, PartitionProtocol.Command command)
       implements Effect {}
 
-  /** Passes a command on to the topic's next actor, on any node. */
+  /** Forwards an unhandled command to the actor that runs this topic next, on any node. */
   record Forward(Command command) implements Effect {}
 
   /** Stores events atomically. An empty list only reloads the state after a failed write. */
@@ -211,19 +212,19 @@ final class TopicLifecycle {
   private final Duration idleTimeout;
   private final Node node;
   private final Convergence convergence = new Convergence();
-  private final Set<Command> changes = new LinkedHashSet<>(); // queued; the set merges retries
-  private final Set<ActorRef<Description>> deletions = new LinkedHashSet<>(); // await the purge
+  private final Set<Command> changes = new LinkedHashSet<>(); // queued during a write
+  private final Set<ActorRef<Description>> deletions = new LinkedHashSet<>(); // notified on purge
   private List<Effect> effects = new ArrayList<>();
 
   private Phase phase = Phase.LOADING;
-  private TopicState state = TopicState.NONE; // as stored
+  private TopicState state = TopicState.NONE; // the last state that was stored
   private Write write; // null unless a write is in progress
   private long announcedRevision; // the latest revision that affects gateways
   private int resends; // 0 while the resend timer is off
   private boolean isLeaving;
 
   private long round; // identifies the latest Passivate command or Hold effect
-  private CheckIdle check; // null unless QUERYING or HOLDING
+  private CheckIdle check; // the idle check in progress; null unless QUERYING or HOLDING
   private int missingReplies;
   private int idleRetries;
   private OptionalLong usedMillis = OptionalLong.empty();
@@ -247,7 +248,7 @@ final class TopicLifecycle {
       changes.remove(next);
       dispatch(next);
     }
-    if (write == null && phase != Phase.PURGING) { // a late purge could hit a re-created topic
+    if (write == null && phase != Phase.PURGING) { // a late purge could erase a new topic
       if (isLeaving) {
         phase = Phase.STOPPED;
       } else if (input instanceof Converged || input instanceof Stored) {
@@ -419,7 +420,7 @@ final class TopicLifecycle {
         effects.add(new Resume());
         effects.add(new QueryServers(attach));
       }
-    } else if (phase == Phase.DELETING) { // the gateway re-creates the topic afterward
+    } else if (phase == Phase.DELETING) { // the gateway retries after the deletion
       node.unavailableReason(indexes())
           .ifPresent(reason -> effects.add(new Send<>(attach.user(), new Refused(reason))));
     }
@@ -446,7 +447,7 @@ final class TopicLifecycle {
     }
   }
 
-  /** Reserves memory for a creation, or rejects the gateways. */
+  /** Checks disk space and reserves memory for a new topic. On failure, tells the gateways why. */
   private boolean hasRoom(Attach creator, List<TopicEvent> events) {
     Optional<String> refusal =
         node.diskRefusal().filter(any -> creator.needsSpace()).or(() -> reserve(events, Set.of()));
@@ -475,7 +476,10 @@ final class TopicLifecycle {
 
   // ---- requests
 
-  /** Changes are stored one at a time, and each is checked against the result of the one before. */
+  /**
+   * Executes a request, or queues it behind the write in progress. Changes are stored one at a
+   * time, so that each is validated against the state that the previous change produced.
+   */
   private void onAsk(Ask ask) {
     if (ask.request().isUse()) {
       used();
@@ -517,7 +521,8 @@ final class TopicLifecycle {
     if (!ask.ifVersion().orElse(version).equals(version)) {
       effects.add(new Send<>(ask.replyTo(), new PartitionReply.Outdated(version)));
     } else if (ask.request() instanceof DeleteChannel delete && delete.isMissingIn(state)) {
-      // Ask the partitions anyway, because an earlier deletion may not have reached them all.
+      // The channel is already gone from the topic's state. Check the partitions anyway,
+      // because an earlier deletion may not have reached them all.
       apply(new Ask(new PartitionRequest.AwaitChannel(delete.channel()), ask.replyTo()));
     } else {
       apply(ask);
@@ -534,8 +539,8 @@ final class TopicLifecycle {
     }
     Set<ChannelName> opened =
         ask.request().inPartitions() instanceof OpenChannels open ? open.channels() : Set.of();
-    // Adding a channel requires all partitions. One that is only unreachable from this node
-    // would keep accepting messages that the new channel would miss.
+    // Reject a new channel unless all partitions are available. A partition that only this
+    // node cannot reach would keep accepting messages that the new channel would miss.
     boolean addsChannel =
         opened.stream().anyMatch(each -> !events.isEmpty() || state.origin(each).isPending());
     Optional<String> refusal =
@@ -567,7 +572,7 @@ final class TopicLifecycle {
     }
     effects.add(new Send<>(ask.replyTo(), new PartitionReply.Expected(partitions, isStored)));
     for (int index : partitions) {
-      if (!isStored && convergence.tryRemind(index, state)) { // a write has just sent the state
+      if (!isStored && convergence.tryRemind(index, state)) { // else the state was just sent
         tellPartition(index, new PartitionProtocol.Converge(state));
       }
       tellPartition(index, new PartitionProtocol.Ask(request, state.revision(), ask.replyTo()));
@@ -653,7 +658,10 @@ final class TopicLifecycle {
     }
   }
 
-  /** Replies to a starting partition's request for the state, which it retries until answered. */
+  /**
+   * Sends the topic's state to a partition that is starting. A former leader does not reply, and
+   * the partition then retries.
+   */
   private void onDescribe(Describe describe) {
     int index = describe.partition();
     boolean exists =
@@ -731,7 +739,10 @@ final class TopicLifecycle {
     reopen();
   }
 
-  /** Starts to passivate the topic if it is idle. A timer's check has a null {@code replyTo}. */
+  /**
+   * Starts to passivate the topic if it is idle. If the idle timer triggered the check, the
+   * command's {@code replyTo} is null.
+   */
   private void onCheckIdle(CheckIdle wanted) {
     if (check != null) {
       effects.add(new Send<>(wanted.replyTo(), Done.getInstance()));

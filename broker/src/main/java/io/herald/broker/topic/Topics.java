@@ -157,15 +157,15 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Maximum number of callers that wait for one topic. It exceeds a node's connection count. */
+  /** Maximum number of requests that wait for one topic; more than a node has connections. */
   private static final int WAITING_MAX = 100_000;
 
   /** Timeout for creating a subscriber's channel. */
   private static final Duration CHANNEL_TIMEOUT = Duration.ofSeconds(5);
 
   /**
-   * A shorter timeout for a channel that all partitions already have, because the subscription can
-   * then proceed without the topic's reply.
+   * Replaces {@code CHANNEL_TIMEOUT} if all partitions already have the subscriber's channel. It is
+   * shorter because the subscription can then proceed without the topic's reply.
    */
   private static final Duration KNOWN_CHANNEL_TIMEOUT = Duration.ofSeconds(1);
 
@@ -184,7 +184,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
    */
   private static final int SHUT_TICKS_MAX_WITHOUT_STORE = 3;
 
-  /** Ticks after which the node logs that clients are waiting. */
+  /** How many ticks clients may wait for a topic to open before the node logs it. */
   private static final int WAITING_TICKS_QUIET = 10;
 
   private final TopicContext shared;
@@ -270,8 +270,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   // ---- waiting
 
   /**
-   * Serves a caller, rejects it, or queues it. A queued caller is checked again at the next tick or
-   * when the topic's gateway reports.
+   * Serves a client request if its topic is open, and otherwise rejects or queues it. A queued
+   * request is checked again at the next tick or when the topic's gateway reports.
    */
   private void admit(Caller caller) {
     try {
@@ -301,7 +301,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Why the caller must be rejected, if it must. {@code entry} may be null. */
+  /**
+   * Why the request must be rejected; empty if it may proceed or wait. {@code entry} may be null.
+   */
   private Optional<String> refusal(Caller caller, TopicEntry entry) {
     TopicDirectory directory = shared.directory();
     if (isDraining) {
@@ -452,7 +454,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private void onDelete(DeleteTopic delete) {
     Caller caller = caller(delete.topic(), delete.replyTo());
-    caller.onMissing = () -> delete(delete, caller, () -> {}); // finish an earlier deletion
+    caller.onMissing = () -> delete(delete, caller, () -> {}); // may be half deleted
     caller
         .needing(TopicSpec::indexes)
         .whenOpen(entry -> delete(delete, caller, () -> close(delete.topic(), entry)));
@@ -528,7 +530,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
                     () -> shared.directory().unavailableReason(ask.topic(), required),
                     ask.replyTo()));
     if (ask.request() instanceof PartitionRequest query && !query.isChange()) {
-      // The collector still waits for the replies, so the query's memory stays reserved until then.
+      // If the client disconnects, cancel the query in the partitions. The collector still waits
+      // for their replies, so that the query's memory stays reserved until it has really ended.
       var cancel = new TopicProtocol.Ask(new PartitionRequest.Cancel(query.partition()), collector);
       ask.cancellation().on(Signal.CLOSED, () -> router.tell(ask.topic(), cancel));
     }
@@ -574,8 +577,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     if (subscribe.channel().isEphemeral()
         && !subscribe.isForAll()
         && !subscribe.topic().isEphemeral()) {
-      // Only the subscribed partition creates this ephemeral channel. In other partitions, it
-      // would never be deleted, because that happens when its last consumer leaves.
+      // Let only the subscribed partition create this ephemeral channel. A partition deletes it
+      // when its last consumer leaves, so partitions without consumers would keep it forever.
       join(subscribe, entry);
     } else if (fits(subscribe, entry.spec)) {
       ActorRef<Command> self = getContext().getSelf();
@@ -638,7 +641,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** A subscription has no deadline: its gateway keeps it until the partition is located. */
+  /**
+   * Subscribes a consumer to one partition. There is no timeout: the topic's gateway retains the
+   * subscription until it has located the partition.
+   */
   private void onResubscribe(Resubscribe again) {
     TopicEntry entry = entries.get(again.topic());
     ActorRef<ConnectionMessage> connection = again.consumer().connection();
@@ -671,7 +677,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     return new TopicEntry(gateway);
   }
 
-  /** Does nothing if the gateway has been released. */
+  /** Runs the action on the topic's entry, unless this gateway has been released or replaced. */
   private void withEntry(TopicName name, ActorRef<?> gateway, Consumer<TopicEntry> action) {
     Optional.ofNullable(entries.get(name))
         .filter(it -> it.gateway.equals(gateway))
@@ -731,8 +737,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Handles a gateway that has closed because its topic does not exist. If the topic had been open,
-   * it may have been re-created instead, so its callers are retried.
+   * Handles a gateway that has closed because its topic does not exist. Waiting requests are
+   * retried if they can create the topic, or if the topic had been open and so may have been
+   * re-created.
    */
   private void onClosed(TopicName name, TopicEntry entry) {
     shared.stats().traffic().closed(name);

@@ -14,8 +14,8 @@ import java.util.zip.Deflater;
 import java.util.zip.Inflater;
 
 /**
- * Raw deflate, using the JDK implementation. The Netty codec cannot be paused during decompression,
- * and frees native memory only when a connection closes gracefully.
+ * Raw deflate, using the JDK implementation. The Netty codec is unsuitable because it cannot be
+ * paused during decompression, and frees native memory only when a connection closes gracefully.
  *
  * @param level from 1 (fast) to 9 (small)
  */
@@ -156,7 +156,7 @@ public record DeflateLayer(int level) implements TransportLayer {
         output.release();
         return false;
       }
-      output.writerIndex(count).capacity(count); // backpressure ignores unused capacity
+      output.writerIndex(count).capacity(count); // backpressure misses spare capacity
       context.write(output, context.voidPromise());
       return count == BUFFER_BYTES;
     }

@@ -19,7 +19,7 @@ abstract class PausableInput extends ChannelDuplexHandler {
   private final ClientMemory memory = ClientMemory.ofThisProcess();
   private boolean isRefused; // never reset: after a dropped chunk, the stream has a gap
   private long waitingBytes;
-  private long countedBytes; // see ClientMemory.recount
+  private long countedBytes; // the bytes currently charged to ClientMemory
   private boolean wanted;
 
   /** The end-of-input event, which is forwarded after all buffered input; null until it arrives. */

@@ -31,8 +31,9 @@ public record TlsLayer(
     implements TransportLayer {
 
   /**
-   * The maximum number of consecutive records without application data. The JDK copies a handshake
-   * message for each of its fragments, so tiny fragments would block the thread.
+   * The maximum number of consecutive TLS records without application data. The JDK copies a
+   * partial handshake message whenever a fragment arrives, so many tiny fragments would stall the
+   * thread.
    */
   public static final int CONTROL_RECORDS_MAX = 128;
 

@@ -27,7 +27,10 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return new FrameSlice(Arrays.copyOfRange(array, from, to), 0, sizeBytes(), count);
   }
 
-  /** The frames with the timestamps that their publishers supplied; usually this slice itself. */
+  /**
+   * Returns a copy of the frames with the timestamps that their publishers supplied, or this slice
+   * itself if there are no such timestamps.
+   */
   public FrameSlice withTimestamps(long firstOffset, Headers headers) {
     if (!headers.timestamps().isAnyWithin(firstOffset, firstOffset + count)) {
       return this;
@@ -37,7 +40,10 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return copy;
   }
 
-  /** The frames in the layout that a consumer requested; usually this slice itself. */
+  /**
+   * Returns the frames with their headers in the layout that a consumer requested, or this slice
+   * itself if there is nothing to add.
+   */
   public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
     if (layout == Headers.Layout.NONE
         || (layout == Headers.Layout.WITH_KEY

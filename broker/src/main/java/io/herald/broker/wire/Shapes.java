@@ -41,7 +41,7 @@ public final class Shapes {
         .visibility(PropertyAccessor.IS_GETTER, Visibility.NONE)
         .visibility(PropertyAccessor.FIELD, Visibility.ANY)
         .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
-        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES); // newer nodes add some
+        .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES); // added by newer nodes
   }
 
   /** Adds a type that is serialized as a string, including as a map key. */

@@ -69,7 +69,9 @@ public final class WireWriter extends VarintWriter {
     bulk.add(new Bodies(frames, count));
   }
 
-  /** Writes frames, omitting slice boundaries. */
+  /**
+   * Appends a slice's frames to the message data. The boundaries between slices are not recorded.
+   */
   public void frames(FrameSlice slice) {
     bulk.add(new Frames(slice));
   }

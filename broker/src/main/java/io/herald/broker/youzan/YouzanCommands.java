@@ -89,7 +89,10 @@ public final class YouzanCommands implements Administration {
     return new BrokerException(Reason.FORBIDDEN, action + " needs the admin role for " + topic);
   }
 
-  /** Ordering a channel slows down all of its consumers, so only an admin may choose it. */
+  /**
+   * Fails unless the topic or the channel is already ordered. Only an admin may turn ordering on,
+   * because it slows down all of the channel's consumers.
+   */
   private CompletionStage<Done> requireOrdered(Sub sub) {
     return broker
         .ask(sub.topic(), new ShowConfig())
@@ -131,7 +134,9 @@ public final class YouzanCommands implements Administration {
                     : CompletableFuture.failedStage(failure));
   }
 
-  /** Creates the topic and the channel if necessary, unless the partition does not exist. */
+  /**
+   * Creates the topic and channel if necessary. Fails if the requested partition does not exist.
+   */
   private CompletionStage<Done> open(Sub sub) {
     return openTopic(sub)
         .thenCompose(
@@ -139,8 +144,8 @@ public final class YouzanCommands implements Administration {
   }
 
   /**
-   * Creates an ephemeral channel, but only in the consumer's partitions, and only if the start
-   * position is valid. A partition in which the channel never gets a consumer would never delete
+   * Creates an ephemeral channel if the start position is valid. It is created only in the
+   * consumer's partitions, because a partition in which it never gets a consumer would never delete
    * it.
    */
   private CompletionStage<Done> openEphemeral(Sub sub, SeekTarget target) {
@@ -191,7 +196,8 @@ public final class YouzanCommands implements Administration {
               if (counts.as(Consumers.class).values().stream().anyMatch(each -> each.count() > 0)) {
                 return CompletableFuture.completedStage(counts);
               }
-              // The protocol has no confirmation step, so naming a position confirms it.
+              // Allow the seek to discard unfinished messages. The NSQ protocol cannot ask for
+              // confirmation, so naming a start position counts as consent.
               return new ChannelSeek(broker)
                   .seek(sub.topic(), sub.channel(), target, partition(sub), DiscardPolicy.CONFIRMED)
                   .thenApply(results -> logged(sub, results));

@@ -11,9 +11,10 @@ import java.util.concurrent.CompletionStage;
  * Elects one leader for each shard. A shard is a set of topics and partitions, and they run on its
  * leader. All methods are thread-safe and do not block.
  *
- * <p>A shard can split: its leader resigns, and some of its keys move to a new shard with the next
- * number. Nodes learn of this at different times, even while they are still stopping the shard's
- * topics. Epochs increase for each key, also across a split.
+ * <p>A shard can split: its leader resigns, and some of its topics and partitions move to a new
+ * shard with the next number. Nodes learn of this at different times, even while they are still
+ * stopping the shard's topics. The leader epoch of a topic or partition always increases, even
+ * across a split.
  */
 public interface Leadership {
   /**

@@ -27,7 +27,9 @@ public final class LeadershipLostException extends RuntimeException {
     }
   }
 
-  /** Suppresses the log entry for this exception; the watching actor handles it. */
+  /**
+   * Wraps an actor so that this exception stops it without a log entry. Its watcher handles that.
+   */
   public static <T> Behavior<T> expectedBy(Behavior<T> actor) {
     return Behaviors.supervise(actor)
         .onFailure(

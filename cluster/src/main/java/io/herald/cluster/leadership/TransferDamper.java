@@ -20,10 +20,10 @@ public final class TransferDamper {
   /** Shards that are lost within this time count as one loss, because they share a cause. */
   static final Duration SAME_FAULT = Duration.ofSeconds(10);
 
-  /** A loss counts as repeated if it occurs within this time after the previous loss's cooldown. */
+  /** A shard loss counts as repeated if it occurs this soon after the previous loss's cooldown. */
   static final Duration MEMORY = Duration.ofMinutes(2);
 
-  /** How long a node is unsettled after a repeated loss. */
+  /** How long a node that has repeatedly lost shards blocks balancing. */
   static final Backoff COOLDOWN = new Backoff(Duration.ofSeconds(30), Duration.ofMinutes(8));
 
   private final BooleanSupplier loading;
@@ -80,7 +80,7 @@ public final class TransferDamper {
     return !isLoading() && (losses == 0 || nanoTime.getAsLong() - lostAt >= cooldownNanos);
   }
 
-  /** Whether this node may start a transfer that only improves the balance. */
+  /** Whether this node may transfer a shard only to balance the load. */
   public boolean mayBalance() {
     return isSettled() && areOthersSettled.getAsBoolean();
   }

@@ -49,7 +49,9 @@ public final class LeaseLeadership implements Leadership {
   /** How long a shard's topics may take to flush their cursors in a planned transfer. */
   static final Duration RESIGN_DEADLINE = Duration.ofSeconds(5);
 
-  /** How long other nodes may take to learn from heartbeats that this node is unsettled. */
+  /**
+   * How long other nodes may take to learn from heartbeats that this node wants balancing paused.
+   */
   private static final Duration HEARTBEAT_DELAY = Duration.ofSeconds(2);
 
   private final LeaseTable table;
@@ -99,7 +101,7 @@ public final class LeaseLeadership implements Leadership {
     this.table = table;
     this.time = time;
     this.self = node.address();
-    // Cap the backoff, because the loop must also check other nodes' sessions on schedule.
+    // Cap the retry delay, because each poll also checks for other nodes' expired sessions.
     this.backoff = new Backoff(POLL_INTERVAL, node.lease().dividedBy(Sessions.CHECKS_PER_LEASE));
     this.sessions = new Sessions(table, time, node.lease(), node.name(), sessionIds, this::poll);
   }
@@ -244,7 +246,10 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /** Runs the loop once. Only one request is in flight, so the versions read never decrease. */
+  /**
+   * Reads the shard map and acts on it. Only one request is in flight at a time, so this node never
+   * sees an older map after a newer one.
+   */
   private void poll() {
     if (isClosed || listener == null || reachableNodes == null) {
       return;
@@ -270,7 +275,7 @@ public final class LeaseLeadership implements Leadership {
             LOG.debug("Cannot read or change the shard leases; retrying", failure);
             retryAt = time.nanoTime() + backoff.exactDelay(failures++).toNanos();
             if (status == Status.LEAVING && !sessions.isValid()) {
-              left.complete(Done.getInstance()); // the leases expire instead
+              left.complete(Done.getInstance()); // cannot release the leases; let them expire
             }
           }
           if (isPollDue && !isPolling) {
@@ -304,7 +309,10 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /** Epochs start at the time in milliseconds, so that they increase even if the map was lost. */
+  /**
+   * Stores the first shard map. Its version, from which leader epochs derive, is the current time
+   * in milliseconds, so that epochs keep increasing even if an earlier map was lost.
+   */
   private void createMap() {
     ShardMap first = ShardMap.empty(time.wallMillis());
     request(() -> table.create(first), done -> poll());
@@ -322,7 +330,7 @@ public final class LeaseLeadership implements Leadership {
     }
     boolean hasJustLost = lost.sum() > 0 && time.nanoTime() - lostAt < HEARTBEAT_DELAY.toNanos();
     if (hasJustLost && !others.isEmpty() && !others.contains(own) && !damper.isSettled()) {
-      return next; // delay rejoining, or its shards would move back immediately
+      return next; // do not rejoin yet, or the shards just lost would move back at once
     }
     for (String session : others) {
       if (isPredecessor(session)) {
@@ -433,8 +441,8 @@ public final class LeaseLeadership implements Leadership {
   }
 
   /**
-   * Whether a node that this node cannot reach still serves clients. Those clients cannot use the
-   * shards that this node leads.
+   * Whether the session's node has long been unreachable from here but still serves clients, which
+   * then cannot use the shards that this node leads.
    */
   private boolean servesOutOfReach(String session) {
     return sessions.isLongPartitionedFrom(session)
@@ -459,7 +467,7 @@ public final class LeaseLeadership implements Leadership {
       if (mustMove) {
         resign(shard, current);
       }
-    } else if (mustMove || status == Status.LEAVING) { // release it without starting the shard
+    } else if (mustMove || status == Status.LEAVING) { // release the lease unused
       HeldLease unwanted = new HeldLease(sessions.own(), lease.epoch());
       unwanted.hasResigned = true;
       unwanted.end();
@@ -497,8 +505,8 @@ public final class LeaseLeadership implements Leadership {
   }
 
   /**
-   * Stops a shard. Once it has stopped, the next proposal releases its lease, even if the
-   * transfer's target has left.
+   * Stops a shard's topics and partitions. Once they have stopped, this node's next update of the
+   * shard map releases the lease, even if the node that should take over has left.
    */
   private void resign(int shard, HeldLease lease) {
     lease.hasResigned = true;

@@ -13,12 +13,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records the session of a node's process in its data directory. The next process to lock the
+ * Records the lease session of a node's process in its data directory. The next process to lock the
  * directory knows that the previous one has exited, so it can end that session immediately instead
  * of waiting for it to expire.
  *
- * <p>This would be unsafe in a copy of the directory, because the original may still be in use. The
- * file therefore also contains its own file system identity and the machine's boot ID.
+ * <p>This would be unsafe in a copy of the directory, because the original may still be in use. To
+ * detect copies, the file also contains its own file ID (inode) and the machine's boot ID.
  */
 public final class SessionFile {
   private static final Logger LOG = LoggerFactory.getLogger(SessionFile.class);

@@ -156,7 +156,7 @@ final class Sessions {
     own.isEnded = true;
     CompletableFuture<Done> closed = new CompletableFuture<>();
     time.send(
-        () -> // try both counts, because a renewal may be in flight
+        () -> // a renewal in flight may have incremented the count, so try both values
         table
                 .end(own.id, own.renewals)
                 .thenCompose(
@@ -208,8 +208,8 @@ final class Sessions {
       own.validUntil = sentAt + lease.toNanos();
       renewLater(sentAt);
     } else {
-      // The response to an earlier renewal was lost. Other nodes may have seen that renewal long
-      // ago, so it does not extend the session.
+      // An earlier renewal was applied, but its response was lost. Other nodes may have seen
+      // it long ago, so do not extend the session; renew again with the current count.
       renew();
     }
   }

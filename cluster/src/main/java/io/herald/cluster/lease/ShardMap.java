@@ -21,9 +21,7 @@ import java.util.function.UnaryOperator;
  * @param leases indexed by shard
  */
 public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease> leases) {
-  /**
-   * The number of shards, which must never change. It is divisible by all cluster sizes up to 6.
-   */
+  /** The number of shards, which must never change. It divides evenly among up to 6 nodes. */
   public static final int SHARDS = 60;
 
   private static final String NONE = "";
@@ -31,7 +29,10 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
   /** Whether a node accepts shards, from most to least willing. */
   enum Status {
     ACTIVE,
-    /** The node cannot reach another serving node. It leads only if no node is fully connected. */
+    /**
+     * The node cannot reach some other node that serves clients. It leads shards only if no node is
+     * fully connected.
+     */
     PARTLY_CONNECTED,
     /** The node is on the smaller side of a network partition. It leads only if no other can. */
     CUT_OFF,
@@ -43,7 +44,8 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
    *
    * @param session the holder; empty if there is none
    * @param preferred the session that should hold it, as soon as the holder has released it
-   * @param isPinned whether the shard was placed by a transfer, which a join must not undo
+   * @param isPinned whether an explicit transfer placed the shard, so that it stays there when a
+   *     joining node causes a rebalance
    */
   record Lease(String session, long epoch, String preferred, boolean isPinned) {
     private Lease preferring(String other) {
@@ -149,7 +151,7 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
     return leases.stream().filter(lease -> lease.preferred.equals(session)).count();
   }
 
-  /** Whether another node is more willing to lead than a session with this status. */
+  /** Whether another node has a better status for leading shards, such as active versus leaving. */
   boolean hasSuccessor(String session, Status status) {
     return nodes.entrySet().stream()
         .anyMatch(node -> !node.getKey().equals(session) && node.getValue().compareTo(status) < 0);

@@ -36,15 +36,15 @@ public final class AkkaStartupLog {
     set(Level.OFF, PORTS);
   }
 
-  /** Re-enables logging for ports once all are open. */
+  /** Re-enables Akka's TCP listener log. Call this once all of the node's ports are open. */
   public static void restorePorts() {
     set(null, PORTS);
   }
 
-  /** Re-enables the remaining loggers once remoting has started. */
+  /** Re-enables Akka's cluster, stream and remoting logs once remoting has started. */
   public static void restore() {
     set(null, REPORTED_BY_HERALD);
-    set(null, LOGGERS); // inherits the level again
+    set(null, LOGGERS); // null inherits the parent logger's level
   }
 
   /** Like {@link #restore}, but loggers for events that Herald reports itself log only errors. */

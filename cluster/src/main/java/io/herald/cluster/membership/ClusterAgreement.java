@@ -23,8 +23,8 @@ public final class ClusterAgreement {
   private static final String VERSION = "version";
 
   /**
-   * The key of the oldest data format that a node can read. A replica must not copy data in an
-   * older format.
+   * The key for the oldest data format that a node can read. Nodes must agree on it, so that no
+   * replica copies data that is too old for it to read.
    */
   private static final String FORMAT = "oldest-data-format";
 
@@ -41,8 +41,8 @@ public final class ClusterAgreement {
           "default-partitions");
 
   /**
-   * The key of the schema ID, which identifies the tables themselves. Two Cassandra clusters may
-   * each have a keyspace with the same name.
+   * The key for the random ID of Herald's Cassandra tables. Comparing keyspace names is not enough,
+   * because two Cassandra clusters may each have a keyspace with the same name.
    */
   private static final String SCHEMA_ID = "cassandra-schema-id";
 
@@ -51,7 +51,7 @@ public final class ClusterAgreement {
 
   private ClusterAgreement() {}
 
-  /** The values to compare, as part of a node's configuration. */
+  /** The settings on which all nodes must agree, as entries for this node's Akka configuration. */
   static Map<String, Object> config(Settings settings) {
     Map<String, Object> values = new LinkedHashMap<>();
     values.put(PATH + "cluster-name", settings.cluster().clusterName());
@@ -71,9 +71,9 @@ public final class ClusterAgreement {
   private static Map<String, String> shared(Settings settings) {
     Map<String, String> points = new LinkedHashMap<>();
     points.put("cassandra-keyspace", settings.cassandra().cassandraKeyspace());
-    // Nodes check each other's leases at an interval that depends on their own setting.
+    // Must match, because a node checks others' leases at an interval based on its own value.
     points.put("lease-duration", GoDuration.format(settings.cassandra().leaseDuration()));
-    // A message accepted by one node may be delivered by another.
+    // Size limits must match, because one node may deliver a message that another accepted.
     points.put("max-msg-size", Integer.toString(settings.broker().maxMsgSize()));
     points.put("max-body-size", Integer.toString(settings.broker().maxBodySize()));
     if (!settings.store().store().isShared()) {
@@ -83,14 +83,14 @@ public final class ClusterAgreement {
   }
 
   /**
-   * The configuration that adds the schema ID to the compared values. The ID is generated randomly
+   * Returns configuration that makes nodes also compare the schema ID, which is generated randomly
    * when the Cassandra tables are created.
    */
   public static Config ofCassandra(String schemaId) {
     return ConfigFactory.parseMap(Map.of(PATH + SCHEMA_ID, schemaId), "cluster agreement");
   }
 
-  /** This node's values, by name. */
+  /** This node's values of the settings on which all nodes must agree, by name. */
   static Map<String, String> values(Config own) {
     return Stream.concat(POINTS.stream(), Stream.of(SCHEMA_ID))
         .filter(point -> own.hasPath(PATH + point))
@@ -130,7 +130,7 @@ public final class ClusterAgreement {
     return parts.length < 2 ? version : parts[0] + "." + parts[1];
   }
 
-  /** A release series is compatible with itself and with the next one. */
+  /** Whether two major.minor versions are compatible: equal, or one minor version apart. */
   private static boolean isNear(String series, String other) {
     String[] one = series.split("\\.", -1);
     String[] two = other.split("\\.", -1);

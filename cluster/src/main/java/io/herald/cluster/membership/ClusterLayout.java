@@ -45,7 +45,7 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
     MEMBER,
     /** Being built, and not a voter yet. */
     ADDING,
-    /** A voter that is removed once the group is complete without it. */
+    /** A voter that will be removed once the group has enough replicas without it. */
     REMOVING
   }
 

@@ -154,8 +154,8 @@ public final class ClusterView {
   }
 
   /**
-   * Completes when the known nodes have responded, after ten seconds at the latest. Fails with a
-   * message for the operator if their settings differ.
+   * Completes when the known nodes have responded with matching settings, or after ten seconds.
+   * Fails with a message for the operator if their settings differ from this node's.
    */
   public CompletionStage<Done> checkSettings() {
     return agreed;
@@ -205,7 +205,8 @@ public final class ClusterView {
   }
 
   /**
-   * Creates this node's damper, which exchanges its state with the others in heartbeats.
+   * Creates the damper that postpones balancing while any node is unsettled. Nodes exchange their
+   * dampers' states in heartbeats.
    *
    * @param isLoading whether this node is starting topics after an election; must not block
    */

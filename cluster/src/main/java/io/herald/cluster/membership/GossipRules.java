@@ -36,8 +36,8 @@ final class GossipRules {
   private static final Duration STEADY_CONTACT = Duration.ofSeconds(1);
 
   /**
-   * How long a system tries to join before it restarts. Without this limit, a system that was
-   * removed before it learned that it had been admitted would try forever.
+   * How long a gossip system tries to join an Akka cluster before it restarts. Otherwise, it would
+   * try forever if the cluster admitted it and removed it again before the confirmation arrived.
    */
   private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
 
@@ -64,7 +64,10 @@ final class GossipRules {
       return counters.containsKey(member);
     }
 
-    /** The counters, ordered by UID. They are the only part that changes with every heartbeat. */
+    /**
+     * The members' heartbeat counters, ordered by UID. They are the only part of the status that
+     * changes with every heartbeat.
+     */
     List<Long> counterValues() {
       return List.copyOf(new TreeMap<>(counters).values());
     }
@@ -183,7 +186,7 @@ final class GossipRules {
 
   private void heard(Liveness sender, Status status, long now) {
     sender.hasListedSelf |= status.hasJoined();
-    sender.aliveUntil = Math.max(sender.aliveUntil, now); // a slow peer is still alive
+    sender.aliveUntil = Math.max(sender.aliveUntil, now); // any heartbeat shows it is alive
     others.forEach(
         (member, known) -> {
           long reported = status.counters().getOrDefault(member.incarnation(), 0L);
@@ -195,8 +198,8 @@ final class GossipRules {
   }
 
   /**
-   * Whether another node is in a separate cluster with a lower address. Views that share a member
-   * count as the same cluster, even if they have not converged yet.
+   * Whether another node belongs to a separate Akka cluster whose lowest address is below this
+   * cluster's. Two member lists that overlap count as one cluster, even if they still differ.
    */
   private boolean isLowerCluster(Status other) {
     return other.hasJoined()

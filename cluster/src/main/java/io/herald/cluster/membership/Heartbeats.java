@@ -39,8 +39,8 @@ final class Heartbeats {
   private Greeting own; // null until the first heartbeat
 
   /**
-   * The version of this node's greeting. It starts at a random value, so that a confirmation meant
-   * for an earlier instance does not match.
+   * The version of the state that this node announces (its greeting). It starts at a random value,
+   * so that the peer's confirmation of a version sent by an earlier instance does not match.
    */
   private long version = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
@@ -54,7 +54,7 @@ final class Heartbeats {
 
   /** Creates an instance; {@code timeout} is {@code --cluster-failure-after}. */
   Heartbeats(Duration timeout, long now) {
-    // Timers are inexact, and a heartbeat that is slightly early must not wait for the next tick.
+    // Use less than the full interval, so that a timer that fires early still sends a heartbeat.
     this.intervalNanos = interval(timeout).toNanos() * 5 / 8;
     this.paddedAt = now;
   }
@@ -96,8 +96,8 @@ final class Heartbeats {
   }
 
   /**
-   * Records a heartbeat, and returns the sender's current greeting; empty if this node has not
-   * received that version.
+   * Records a heartbeat, and returns the state that its sender announces (its greeting). Empty if
+   * the heartbeat refers to a version of the greeting that this node has not received.
    */
   Optional<Greeting> receive(Heartbeat heartbeat) {
     confirmed = heartbeat.seen();
@@ -112,7 +112,7 @@ final class Heartbeats {
     return received;
   }
 
-  /** The gossip counters from the last heartbeat whose greeting version was known. */
+  /** The gossip counters from the last heartbeat for which {@code receive} returned a greeting. */
   List<Long> counters() {
     return counters;
   }

@@ -28,14 +28,17 @@ import org.slf4j.LoggerFactory;
  * actor system can join only one cluster in its life, so Akka Cluster has a dedicated one: the
  * gossip system. It restarts without affecting clients or the local copy of the registry.
  *
- * <p>A round of Distributed Data costs 45 bytes per part of the registry, even if nothing has
- * changed. The rounds therefore slow down while the heartbeats show that all nodes have the same
- * state.
+ * <p>Each gossip round of Akka Distributed Data sends 45 bytes per part of the registry, even if
+ * nothing has changed. The rounds therefore slow down while the heartbeats show that all nodes have
+ * the same registry.
  */
 final class LookupGossip {
   private static final Logger LOG = LoggerFactory.getLogger(LookupGossip.class);
 
-  /** How long a restart waits for the previous system to stop, or after a failed start. */
+  /**
+   * The longest wait for the previous gossip system to stop before a new one starts. Also the delay
+   * before a failed start is retried.
+   */
   private static final Duration RESTART_DELAY_MAX = Duration.ofSeconds(10);
 
   /** The time between two rounds of Distributed Data while the nodes are in sync. */
@@ -53,7 +56,10 @@ final class LookupGossip {
   private GossipRules.Plan previous;
   private boolean isClosed;
 
-  /** Starts nothing before the first {@link #step}; {@code systems} starts a gossip system. */
+  /**
+   * Creates an instance. It calls {@code systems} to start the gossip actor system, but not before
+   * the first {@link #step}.
+   */
   LookupGossip(
       ActorSystem node,
       Duration failureAfter,
@@ -72,7 +78,8 @@ final class LookupGossip {
   }
 
   /**
-   * Applies the rules, without blocking.
+   * Runs the gossip rules once, and joins, downs members or restarts as they decide. Does not
+   * block.
    *
    * @param contacts the nodes with which this node has two-way contact, by {@code host:port}
    * @param isInSync whether all contacts have the same registry and members as this node
@@ -100,7 +107,7 @@ final class LookupGossip {
 
   private void execute(GossipRules.Plan plan, Cluster cluster) {
     if (plan instanceof GossipRules.Join join) {
-      if (!join.equals(previous)) { // Akka retries by itself
+      if (!join.equals(previous)) { // join only once; Akka retries by itself
         cluster.join(address(cluster, join.address()));
       }
     } else if (plan instanceof GossipRules.Stay stay) {

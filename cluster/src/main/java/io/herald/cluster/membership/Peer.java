@@ -11,24 +11,27 @@ import java.util.List;
  * thread-safe; owned by {@link Peers}.
  */
 final class Peer {
-  /** The timeout is extended to this multiple of the longest recent gap between greetings. */
+  /** A slow peer's timeout grows to this multiple of the longest recent gap in its heartbeats. */
   private static final int GAPS_PER_TIMEOUT = 2;
 
-  /** A gap longer than this multiple of the configured timeout is an outage, not slowness. */
+  /**
+   * A gap between heartbeats that exceeds this multiple of the configured timeout counts as an
+   * outage, and does not extend the peer's timeout.
+   */
   private static final int TIMEOUTS_PER_OUTAGE = 2;
 
-  /** How long a gap between greetings extends the timeout. */
+  /** How long the longest gap between a peer's heartbeats keeps extending its timeout. */
   private static final Duration GAP_MEMORY = Duration.ofSeconds(30);
 
   private static final Duration PROBE_INTERVAL = Duration.ofSeconds(5);
 
   /**
-   * For this long after an outage, every greeting triggers a data probe, because the first probe
-   * may be lost.
+   * For this long after a peer reconnects, each of its heartbeats triggers a probe on the data
+   * connection, because the first probe may be lost.
    */
   private static final Duration RECONNECTING = Duration.ofSeconds(3);
 
-  /** A connection that delivers no probe for this long is stuck, not busy. */
+  /** A data connection that delivers no probe for this long counts as stuck, not merely busy. */
   private static final Duration PROBE_TIMEOUT = Duration.ofMinutes(1);
 
   private final ActorRef<Peers.Command> actor;
@@ -36,7 +39,10 @@ final class Peer {
   private final long timeoutNanos;
   private final boolean isSeed;
 
-  /** The peer's last profile, perhaps from an earlier run of this node; null if never admitted. */
+  /**
+   * The peer's last announced profile, possibly saved by an earlier run of this node; null if the
+   * peer was never accepted as a member.
+   */
   private ClusterView.NodeProfile profile;
 
   private Peers.Greeting greeting; // the latest; null if the peer has not responded since startup
@@ -51,7 +57,7 @@ final class Peer {
   private long probeSentAt;
   private long probedAt;
 
-  /** The registry ranges whose checksums have matched on both nodes at least once. */
+  /** The ranges of the lookup registry whose checksums have matched the peer's at least once. */
   private final BitSet converged = new BitSet();
 
   /**
@@ -111,22 +117,22 @@ final class Peer {
     return now - heardAt > duration.toNanos();
   }
 
-  /** Whether the peer's greetings are arriving, and its data connection is not stuck. */
+  /** Whether the peer's heartbeats are arriving, and its data connection is not stuck. */
   boolean isHeard(long now) {
     return isGreeting(now) && now - probedAt <= PROBE_TIMEOUT.toNanos() + timeoutNanos;
   }
 
   /**
-   * Whether the peer's last greeting arrived within the timeout. The timeout is up to four times as
-   * long during startup, or if the peer has recently been slow, so that an overloaded machine does
-   * not flap.
+   * Whether the peer's last heartbeat arrived within the timeout. The timeout is up to four times
+   * as long during startup, or if the peer has recently been slow, so that an overloaded machine
+   * does not flap.
    */
   private boolean isGreeting(long now) {
     long gap = isStarting ? TIMEOUTS_PER_OUTAGE * timeoutNanos : gapNanos;
     return isListed && now - heardAt <= Math.max(timeoutNanos, GAPS_PER_TIMEOUT * gap);
   }
 
-  /** Extends the timeout for the next greeting, because this node is busy starting. */
+  /** Extends the timeout for the peer's next heartbeat, because this node is busy starting. */
   void allowForStartup() {
     isStarting = true;
   }
@@ -146,14 +152,14 @@ final class Peer {
     probedAt = now;
   }
 
-  /** Whether the peer's last greeting confirms that it hears this incarnation of this node. */
+  /** Whether the peer reports that it receives heartbeats from this incarnation of this node. */
   boolean hears(NodeId self) {
     return isKnown()
         && greeting.seenRun() == self.incarnation()
         && greeting.hears().contains(self.address());
   }
 
-  /** Whether this is the listed incarnation of the node. */
+  /** Whether the peer is listed, and its current incarnation is {@code run}. */
   boolean is(NodeId run) {
     return isListed && greeting.from().equals(run);
   }
@@ -221,7 +227,7 @@ final class Peer {
     return hasLeft;
   }
 
-  /** Removes the peer from the lists until it returns. */
+  /** Omits the peer from {@code /lookup} and {@code /nodes} until it responds again. */
   void unlist() {
     isListed = false;
   }
@@ -232,9 +238,9 @@ final class Peer {
   }
 
   /**
-   * Compares this node's registry with the peer's last checksums. Returns true once each range has
-   * matched at least once while both nodes were in the same gossip cluster. Ranges are compared
-   * separately, because a busy registry never matches as a whole.
+   * Compares this node's lookup registry with the peer's last checksums. Returns true once each
+   * range has matched at least once while both nodes were in the same gossip cluster. Ranges are
+   * compared separately, because a registry that keeps changing never matches as a whole.
    */
   boolean compareRegistry(long gossipUid, List<Long> checksums) {
     if (greeting.gossip().lists(gossipUid)) {

@@ -79,7 +79,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How long to try an address that was never a member and is not configured. */
   private static final Duration UNCONFIRMED_ADDRESS_TTL = Duration.ofMinutes(1);
 
-  /** How long a node that has moved announces that it left its former address. */
+  /** After an address change, how long a node tells the others to forget its former address. */
   private static final Duration MOVING = Duration.ofMinutes(1);
 
   /** A longer gap between two messages to this actor means that this node was paused or starved. */
@@ -213,7 +213,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private long greetedAt;
   private long steppedAt = System.nanoTime();
 
-  /** Nanoseconds since startup, excluding this node's own pauses so that they time out no peer. */
+  /**
+   * Nanoseconds since startup. Time during which this node was paused is excluded, so that peers do
+   * not appear to have timed out after a pause.
+   */
   private long now;
 
   private Peers(ActorContext<Command> context, TimerScheduler<Command> timers, Setup setup) {
@@ -308,14 +311,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Peer peer = add(heartbeat.address(), false, null);
     Optional<Greeting> known = peer.heartbeats().receive(heartbeat);
     if (known.isEmpty()) {
-      return; // the peer resends its greeting when it sees this node's next heartbeat
+      return; // unknown greeting version; our next heartbeat makes the peer resend it
     }
     Greeting greeting = known.get();
     boolean wasHeard = isHeard(peer);
     String differences = ClusterAgreement.differences(greeting.agreement(), configured);
     if (!differences.isEmpty()) {
       refuse(peer, greeting, differences);
-    } else if (otherCluster(greeting).isPresent()) { // unlike a settings mismatch, not fatal
+    } else if (otherCluster(greeting).isPresent()) { // does not abort this node's startup
       awaited.remove(greeting.from().address());
       if (peer.refused(greeting, now)) {
         LOG.error("{}", otherCluster(greeting).orElseThrow());
@@ -324,7 +327,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     } else {
       accept(peer, greeting);
     }
-    // Respond immediately if the peer does not know yet that this incarnation hears it.
+    // Reply at once if the peer does not know yet that this node receives its heartbeats.
     if (greeting.seenRun() != setup.self().incarnation() || (!wasHeard && isHeard(peer))) {
       greet(peer);
     }
@@ -375,8 +378,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * Whether the peer is reachable and known to be in this node's cluster. A node without a cluster
-   * ID is excluded, because it could gossip one cluster's registry into another.
+   * Whether the peer is reachable and known to be in this node's cluster. False if either node has
+   * not learned its cluster ID yet, because it could gossip one cluster's lookup registry into
+   * another.
    */
   private boolean isInSameCluster(Peer peer) {
     return isReachable(peer)
@@ -386,8 +390,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * Sends a probe over the data connection. It uses an actor selection, which is addressed to the
-   * node's root actor and therefore bypasses the heartbeat connection.
+   * Sends a probe over the data connection. Messages sent directly to this actor use the heartbeat
+   * connection, so the probe uses an actor selection, which Akka addresses to the root actor
+   * instead.
    */
   private void probe(String address) {
     getContext()
@@ -425,7 +430,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     List<Long> checksums = setup.lookup().checksums();
     List<String> behind = new ArrayList<>();
     for (Peer peer : peers.values()) {
-      // At first, also wait for peers that are briefly unreachable, as is common during startup.
+      // Early in startup, also wait for the registry of peers that are unreachable right now,
+      // because brief outages are common then.
       boolean isAwaited =
           now < START_TIMEOUT.toNanos()
               ? peer.isListed() && ClusterAgreement.hasCluster(peer.greeting().agreement())
@@ -463,7 +469,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     if (peer != null && peer.is(from)) {
       LOG.info("{} has left the cluster", describe(peer.greeting()));
       if (registered.contains(from.address())) {
-        peer.leave(); // the operator can still refer to it by name
+        peer.leave(); // keep the entry, so an operator can still remove it by name
         unreachable.remove(from.address());
         publish();
       } else {
@@ -581,7 +587,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     setup.warnings().accept(warnings);
   }
 
-  /** Contacts the nodes that the store has registered, and forgets the others once they stop. */
+  /**
+   * Contacts the nodes that the replicated store has registered as members. Unregistered nodes are
+   * forgotten once their heartbeats stop.
+   */
   private void followStore() {
     registered = setup.registered().get().stream().map(this::address).collect(Collectors.toSet());
     registered.forEach(address -> add(address, false, null));
@@ -655,7 +664,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         .ifPresent(peer.actor()::tell);
   }
 
-  /** The latest greetings of the nodes that this one hears. */
+  /** The latest announced state (greeting) of each node whose heartbeats are arriving. */
   private List<Greeting> heard() {
     return peers.values().stream().filter(this::isHeard).map(Peer::greeting).toList();
   }
@@ -711,7 +720,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     return "Node " + (name.isEmpty() ? endpoint : name + " (" + endpoint + ")");
   }
 
-  /** Publishes the list of nodes to the registry, {@code /cluster} and this node's next run. */
+  /**
+   * Passes the list of nodes to the lookup registry and {@code /cluster}, and saves it to disk for
+   * this node's next run.
+   */
   private void publish() {
     Set<NodeId> present = new HashSet<>(Set.of(setup.self()));
     Set<NodeId> reachable = new HashSet<>(present);

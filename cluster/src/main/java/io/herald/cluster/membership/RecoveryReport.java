@@ -15,7 +15,10 @@ import java.util.function.IntFunction;
  *     requests only once it has a second replica
  */
 public record RecoveryReport(List<Group> groups, int remainingNodes) {
-  /** Adds each group's {@code known} topics, because a surviving replica may lack some of them. */
+  /**
+   * Returns a copy in which each group also lists the topics that {@code known} returns for its
+   * number, because the group's surviving replica may lack some of its topics.
+   */
   public RecoveryReport withTopics(IntFunction<List<String>> known) {
     List<Group> merged = new ArrayList<>();
     for (Group group : groups) {
@@ -60,7 +63,8 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
       List<Replica> replicas) {}
 
   /**
-   * A surviving replica. All but the best are overwritten.
+   * A replica that has survived the loss of its group's quorum. Recovery keeps the best replica and
+   * overwrites the others.
    *
    * @param bytes the size of its data before compression
    * @param lastTerm the term of its newest Raft log entry

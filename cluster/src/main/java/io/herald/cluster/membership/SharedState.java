@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /** What the nodes of a shared store compare in their heartbeats. No method may block. */
 public interface SharedState {
-  /** For independent nodes. */
+  /** The empty state of independent nodes, which share no store. */
   SharedState NONE = new SharedState() {};
 
   /**

@@ -121,7 +121,7 @@ public final class NodeActors implements Extension {
                 answer instanceof ActorIdentity identity && identity.getActorRef().isPresent()
                     ? Optional.<String>empty()
                     : Optional.of(actor.path().name() + " is not responding; see the log"),
-            Runnable::run) // otherwise it runs in the common pool
+            Runnable::run) // run inline, not in the common pool
         .toCompletableFuture();
   }
 

@@ -28,7 +28,9 @@ public final class Rejections {
   /** Maximum number of series with a topic label. Beyond it, rejections are counted without one. */
   static final int SERIES_MAX = 2000;
 
-  /** Maximum number of series for nonexistent topics, so made-up names cannot use up the limit. */
+  /**
+   * Maximum number of series for nonexistent topics, so made-up names cannot crowd out real ones.
+   */
   static final int UNKNOWN_SERIES_MAX = 100;
 
   /** How long a series with a topic label is retained after its last rejection. */
@@ -41,8 +43,9 @@ public final class Rejections {
   private static final int TEXT_LENGTH_MAX = 500;
 
   /**
-   * Matches an invalid command that must not be logged. After an AUTH with the wrong length, the
-   * rest of the secret is parsed as a command.
+   * Matches an "invalid command" error whose quoted input must not be logged. If an AUTH command
+   * has the wrong length, the rest of the secret is parsed as a command and would appear in that
+   * error.
    */
   private static final Pattern UNKNOWN_INPUT =
       Pattern.compile("(?s)(invalid command )(?![A-Z_]{0,12}$).*");

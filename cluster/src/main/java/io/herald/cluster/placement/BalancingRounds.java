@@ -21,7 +21,7 @@ import java.util.stream.IntStream;
 final class BalancingRounds {
   private final IntFunction<Limits> limitsByShardCount;
   private final boolean countsEmptyShards;
-  private final Map<Integer, Double> measured = new HashMap<>(); // in this round
+  private final Map<Integer, Double> measured = new HashMap<>(); // load by shard, this round
   private final Map<String, Map<Integer, List<String>>> reports = new HashMap<>(); // this round
   private Limits limits; // null until the first round
   private PlacementRule rule;
@@ -31,10 +31,10 @@ final class BalancingRounds {
   private boolean hasWaited;
 
   /**
-   * The result of a round.
+   * The result of a balancing round.
    *
-   * @param chains see {@link PlacementRule#round}
-   * @param nodeLoads before the moves, in messages per second
+   * @param chains the sequences of shard moves to perform; see {@link PlacementRule#round}
+   * @param nodeLoads each node's load before the moves, in messages per second
    */
   record Decision(List<List<Move>> chains, Map<String, Double> nodeLoads) {}
 
@@ -43,7 +43,10 @@ final class BalancingRounds {
     this.countsEmptyShards = countsEmptyShards;
   }
 
-  /** Records a node's report; {@code candidates} has an entry for each shard that it leads. */
+  /**
+   * Records a node's load report. {@code candidates} maps each shard that the node leads to the
+   * nodes that could lead it.
+   */
   void report(String node, Map<Integer, Double> shardLoads, Map<Integer, List<String>> candidates) {
     measured.putAll(shardLoads);
     reports.put(node, candidates);

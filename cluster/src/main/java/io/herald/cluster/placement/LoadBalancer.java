@@ -52,14 +52,16 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
       implements Command, NodeMessage {}
 
   /**
-   * Asks the leader of a shard to transfer it, if it is still in this epoch.
+   * Asks the leader of a shard to transfer it, unless the shard's leader epoch has changed.
    *
-   * @param next the rest of the chain, which continues if the transfer succeeds
+   * @param next further transfers to request, in order, if this one succeeds
    */
   record TransferShard(int shard, long epoch, String to, Optional<List<Transfer>> next)
       implements Command, NodeMessage {}
 
-  /** One move of a chain. */
+  /**
+   * One shard move in a sequence, in which each move starts after the previous one has succeeded.
+   */
   record Transfer(int shard, long epoch, String from, String to) {}
 
   /** The outcome of a transfer; {@code failure} is null if the shard has moved. */

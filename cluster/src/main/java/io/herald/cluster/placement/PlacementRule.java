@@ -121,7 +121,7 @@ public final class PlacementRule {
     failures.put(destination, new Failure(move.from(), retries, retryRound));
   }
 
-  /** The placement while a round is being calculated. */
+  /** The simulated placement of shards, which is updated as the moves of one round are chosen. */
   private final class Plan {
     private final Map<String, NodeShare> shares = new TreeMap<>();
     private final IntToDoubleFunction loads;
@@ -144,7 +144,10 @@ public final class PlacementRule {
       significantGain = Math.max(limits.idleLoad(), tolerated / Math.max(1, shards)) / 2;
     }
 
-    /** The worthwhile chain with the greatest gain, from the most loaded node that has one. */
+    /**
+     * Finds the chain of moves that best reduces a node's load. Nodes are tried from the most
+     * loaded down, until one has a chain that is worth the interruption.
+     */
     Optional<Chain> relieve() {
       double least = shares.values().stream().mapToDouble(share -> share.load).min().orElse(0);
       return search(
@@ -154,7 +157,9 @@ public final class PlacementRule {
           Comparator.comparingDouble(Chain::gain).thenComparingInt(this::separation));
     }
 
-    /** The chain that gives a shard to a node without any, and interrupts the least load. */
+    /**
+     * Finds a chain of moves that gives a shard to an empty node, preferring lightly loaded shards.
+     */
     Optional<Chain> fill() {
       boolean isAnyEmpty = shares.values().stream().anyMatch(share -> share.shards.isEmpty());
       return search(
@@ -232,7 +237,7 @@ public final class PlacementRule {
       return failure != null && round < failure.retryRound();
     }
 
-    /** Whether the shard is in its cooldown. A failover after the move ends the cooldown. */
+    /** Whether the shard moved too recently to move again, and has not failed over since then. */
     private boolean isResting(Step step) {
       Cooldown cooldown = cooldowns.get(step.shard());
       return cooldown != null
@@ -253,8 +258,8 @@ public final class PlacementRule {
     }
 
     /**
-     * Applies a chain to this plan. Returns its moves in reverse order, so that no node is
-     * overloaded if the chain is interrupted.
+     * Applies a chain of moves to this plan. Returns the moves last to first, so that each node
+     * gives up a shard before it receives one, and none is overloaded if the chain is interrupted.
      */
     List<Move> apply(Chain chain) {
       List<Move> moves = new ArrayList<>();
@@ -270,16 +275,20 @@ public final class PlacementRule {
   }
 
   /**
-   * A shard that leaves its node.
+   * One step in a chain of moves: a shard leaves the node {@code from}.
    *
-   * @param before the chain that brings another shard to that node; null on the first node
+   * @param before the earlier moves, which bring another shard to {@code from}; null in the first
+   *     step
    */
   private record Step(Chain before, NodeShare from, int shard, double load) {
     double heaviest() {
       return before == null ? load : Math.max(load, before.last().heaviest());
     }
 
-    /** The chain's gain up to this step, ignoring the node that receives this shard. */
+    /**
+     * How much the moves up to this step lower the highest load among the nodes involved, not
+     * counting the node that receives this step's shard.
+     */
     double gainMax() {
       return before == null ? load : Math.min(before.last().gainMax(), before.headroom() + load);
     }
@@ -297,8 +306,9 @@ public final class PlacementRule {
   }
 
   /**
-   * The distance to the node's nearest other shard on the shard ring. Adjacent shards contain
-   * partitions of the same topic and should be on different nodes.
+   * The distance from this shard's number to the nearest other shard number on the node, with
+   * wraparound. Adjacent shards contain partitions of the same topic and should be on different
+   * nodes.
    */
   private int distance(NodeShare share, int shard) {
     int shardCount = limits.shardCount();

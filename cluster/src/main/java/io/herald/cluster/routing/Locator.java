@@ -22,7 +22,8 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   public sealed interface Command {}
 
   /**
-   * Withdraws requests and adds others, which must be safe to repeat.
+   * Cancels the {@code withdrawn} routing requests and adds the {@code wanted} ones. Requests are
+   * retried, so they must be idempotent.
    *
    * @param isUrgent whether a client is waiting; also raises the priority of a known request
    */
@@ -51,7 +52,8 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   private final Map<Integer, LocatorQueue> queues = new HashMap<>(); // by shard
 
   /**
-   * The queue that contains each request. It cannot be derived from the key after a shard split.
+   * The queue that contains each request. This is recorded because, after a shard split, a
+   * request's key may map to a different shard's queue.
    */
   private final Map<Request, LocatorQueue> placed = new HashMap<>();
 

@@ -29,16 +29,19 @@ import java.util.TreeSet;
 final class LocatorQueue {
   static final Duration TICK = Duration.ofMillis(100);
 
-  /** An accepted request loses its slot after this time, so that it cannot block its shard. */
+  /**
+   * Ticks after which a request that the leader has accepted but not answered stops counting toward
+   * the concurrency limit, so that it cannot block the shard's other requests.
+   */
   static final int SLOT_TICKS = 10;
 
   /**
-   * Many overdue requests indicate that the leader is overloaded. Background requests then keep
-   * their slots longer, by at most this factor.
+   * The largest factor by which {@code SLOT_TICKS} is extended for background requests. It is
+   * extended when many requests are overdue, which indicates that the leader is overloaded.
    */
   private static final int SLOWDOWN_MAX = 5;
 
-  /** The ratio of urgent slots to background slots. */
+  /** The concurrency limit for urgent requests, as a multiple of that for background requests. */
   static final int URGENT_FACTOR = 4;
 
   /** A leader that accepts no batch for this long is unreachable. A failover takes less time. */
@@ -75,7 +78,9 @@ final class LocatorQueue {
     final Backoff backoff;
     final Set<Entry> holding = new HashSet<>();
 
-    /** Requests for partitions come first, so that partly located topics are completed first. */
+    /**
+     * Unsent requests. Partitions precede topics, so that topics already being opened finish first.
+     */
     final NavigableSet<Entry> queued =
         new TreeSet<>(
             Comparator.comparing((Entry entry) -> entry.request.key().isTopic())
@@ -103,7 +108,7 @@ final class LocatorQueue {
   private long batchDueTick;
   private int batchRetries;
 
-  /** Creates a queue with this many slots for background requests; at least 1. */
+  /** Creates a queue that allows {@code slots} concurrent background requests; at least 1. */
   LocatorQueue(int slots) {
     this.urgent = new Lane(URGENT_FACTOR * slots, URGENT_BACKOFF);
     this.background = new Lane(slots, BACKGROUND_BACKOFF);
@@ -189,8 +194,8 @@ final class LocatorQueue {
   }
 
   /**
-   * Adds new requests to the batch while slots are free, and then the retries that are due. Retries
-   * need no slot, because they cause no new work for the leader.
+   * Adds new requests to the batch up to the lane's concurrency limit, and then the retries that
+   * are due. Retries do not count toward the limit, because they cause no new work for the leader.
    */
   private void fill(Lane lane) {
     lane.holding.removeIf(entry -> entry.slotEndTick <= now);
@@ -207,7 +212,9 @@ final class LocatorQueue {
     }
   }
 
-  /** The tick of the next retry. There is no jitter, so that a batch is also retried together. */
+  /**
+   * The tick of the next retry. There is no jitter, so that requests sent together retry together.
+   */
   private long after(Backoff backoff, int retries) {
     return now + backoff.exactDelay(retries).toMillis() / TICK.toMillis();
   }

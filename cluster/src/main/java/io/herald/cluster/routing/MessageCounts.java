@@ -49,7 +49,7 @@ public final class MessageCounts {
     return received.get();
   }
 
-  /** Makes this end count as missing. */
+  /** Marks this end of the subscription as gone, so that it no longer balances the other end. */
   public void close() {
     isClosed = true;
   }

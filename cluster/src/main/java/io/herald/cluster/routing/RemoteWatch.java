@@ -60,7 +60,10 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private record Notice(
       Runnable stopped, Runnable silent, LongSupplier balance, Runnable unbalanced) {}
 
-  /** Queued behind the commands in the mailbox, so that their actor paths are sent in batches. */
+  /**
+   * Sends the collected actor paths to other nodes. This actor sends it to itself, so that the
+   * commands already in its mailbox are handled first and end up in the same batch.
+   */
   private enum Flush implements Command {
     INSTANCE
   }
@@ -270,7 +273,9 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
                 sendAll(node, from.unsent, paths -> new Stopped(self, from.session, paths)));
   }
 
-  /** Sends and removes the paths, and returns the number of messages. */
+  /**
+   * Sends the actor paths to a node in batches and clears the list. Returns the number of batches.
+   */
   private int sendAll(String node, List<String> paths, Function<List<String>, Command> message) {
     int count = 0;
     for (int from = 0; from < paths.size(); from += PATHS_PER_MESSAGE) {

@@ -60,18 +60,19 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(10));
 
-  /** The backoff starts over after an entity has run for this long. */
+  /** The restart backoff is reset once a topic or partition has run for this long. */
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
 
   /**
-   * Maximum number of waiting commands on this node; any more are rejected. They may all be sent
-   * after an election, so they must fit into the outbound queue of Artery.
+   * Maximum number of commands that this node buffers; any more are rejected. They may all be
+   * forwarded at once after an election, so they must fit into the outbound queue of Akka remoting
+   * (Artery).
    */
   public static final int WAITING_MAX = 10_000;
 
   /**
-   * Each entity and shard may queue this many commands even when {@code WAITING_MAX} is reached, so
-   * that a stuck one cannot block the others.
+   * Each topic, partition and shard may queue this many commands even when {@code WAITING_MAX} is
+   * reached, so that a stuck one cannot block the others.
    */
   private static final int WAITING_MIN = 16;
 
@@ -84,12 +85,14 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** How long a command may wait while the store is known to be unavailable to this node. */
   private static final Duration WAIT_MAX_WITHOUT_STORE = Duration.ofSeconds(3);
 
-  /** Time for entities to flush their state; longer than any normal write. */
+  /** Time for stopping topics and partitions to flush their state; longer than any normal write. */
   private static final Duration STOPPING_MAX = Duration.ofSeconds(15);
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /** Creates entities, and handles everything that depends on their command types. */
+  /**
+   * Creates the topic and partition actors (entities), and handles their specific command types.
+   */
   public interface Entities {
     Behavior<Object> create(TopicOrPartition key, Ownership ownership);
 
@@ -98,7 +101,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     /** The command that makes an entity flush its state and stop. */
     Object stopCommand(TopicOrPartition key);
 
-    /** Called when keys have left this node. The predicate is valid only during the call. */
+    /**
+     * Called when topics or partitions have moved to another node. The predicate identifies them,
+     * and is valid only during the call.
+     */
     void released(Predicate<TopicOrPartition> isElsewhere);
 
     /** Replies to a command that will not be delivered. */
@@ -189,7 +195,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     final Shard shard;
     final TopicOrPartition key;
     final Queue<Waiting> waiting = new ArrayDeque<>(1);
-    ActorRef<Object> actor; // null until it may start, and after it has failed
+    ActorRef<Object> actor; // null before the start, and between a failure and the restart
     boolean isHeld;
     long startedNanos;
     int restarts;
@@ -285,7 +291,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void route(Waiting command) {
     Envelope envelope = command.envelope();
-    if (leadership.shards() == 0) { // meant for a previous node at this address
+    if (leadership.shards() == 0) { // sent to an earlier process at this address
       reject(command, "its node is starting");
       return;
     }
@@ -388,7 +394,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     Shard shard = entity.shard;
     if (!shard.entities.contains(entity)) {
       return;
-    } else if (!shard.ownership.isValid()) { // a late lease renewal can make it valid again
+    } else if (!shard.ownership.isValid()) { // retry, because the lease may still be renewed
       getContext().scheduleOnce(TICK, getContext().getSelf(), new Restart(entity));
       return;
     }
@@ -427,7 +433,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     }
     long now = NodeClock.monotonicNanos();
     String ending = failure instanceof LeadershipLostException ? restartLog.suffix(now) : null;
-    if (ending != null) { // Akka has logged any other failure
+    if (ending != null) { // Akka itself logs all other exceptions
       LOG.warn(
           "{}: stopped because this node may no longer lead shard {}; it restarts from the store on"
               + " the shard's leader, and in-flight messages are redelivered{}",

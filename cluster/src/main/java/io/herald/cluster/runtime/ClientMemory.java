@@ -36,7 +36,8 @@ public final class ClientMemory {
   public static final long PUBLISH_MESSAGES_MAX = Runtime.getRuntime().maxMemory() / 384;
 
   /**
-   * A message with headers counts as this many messages, because headers are copied between maps.
+   * For memory accounting, a message with headers counts as this many messages, because its headers
+   * are copied between maps.
    */
   private static final int HEADERS_WEIGHT = 16;
 
@@ -46,10 +47,10 @@ public final class ClientMemory {
   /** The G1 region size for heaps below 2 GB. Larger heaps waste a smaller fraction. */
   private static final long REGION_BYTES = 1 << 20;
 
-  /** The space allowed for the array header and for the header of a message in the array. */
+  /** An allowance for the JVM's array header and one message header, added to an array's length. */
   private static final int ARRAY_HEAD_BYTES = 64;
 
-  /** Limit of {@link #rejectsUnrequested} while the budget is half full. */
+  /** How much unrequested input a connection may buffer once the budget is more than half full. */
   private static final int UNREQUESTED_BYTES_MAX = 1 << 20;
 
   private static final NodeRuntime.Local<ClientMemory> OF_THIS_PROCESS =
@@ -85,12 +86,17 @@ public final class ClientMemory {
     this.responses = all.responses.of(budget.owner());
   }
 
-  /** A view that charges memory to a topic. Check availability through the same view. */
+  /**
+   * A view of this budget that charges memory to a topic. Use the same view to check for free
+   * memory, because each topic has a guaranteed minimum.
+   */
   public ClientMemory of(TopicName topic) {
     return new ClientMemory(this, budget.of(topic));
   }
 
-  /** A view that charges another kind of owner; see {@link HeapBudget#of(String)}. */
+  /**
+   * A view that charges memory to an owner other than a topic; see {@link HeapBudget#of(String)}.
+   */
   public ClientMemory of(String owner) {
     return new ClientMemory(this, budget.of(owner));
   }
@@ -101,7 +107,8 @@ public final class ClientMemory {
   }
 
   /**
-   * The number of messages that a publish counts as, here and for {@link #PUBLISH_MESSAGES_MAX}.
+   * A publish's message count for memory accounting and {@link #PUBLISH_MESSAGES_MAX}, in which a
+   * message with headers counts several times.
    */
   public static long weighted(long messages, boolean hasHeaders) {
     return hasHeaders ? messages * HEADERS_WEIGHT : messages;
@@ -158,7 +165,10 @@ public final class ClientMemory {
     return budget.bytesMax();
   }
 
-  /** Whether publishers must wait for their pending responses. This applies to all topics. */
+  /**
+   * Whether the budget is over half full. Publishers to all topics must then wait for their pending
+   * OKs before they send more.
+   */
   public boolean isHalfFull() {
     return bytes() > bytesMax() / 2;
   }
@@ -169,8 +179,8 @@ public final class ClientMemory {
   }
 
   /**
-   * Whether unreserved memory has grown beyond the budget by an eighth. Clients that would add to
-   * it must be disconnected.
+   * Whether usage exceeds the budget by more than an eighth, which memory used without a
+   * reservation can cause. Clients that would use even more must be disconnected.
    */
   public boolean isOverdrawn() {
     return budget.effectiveBytes(0) > bytesMax() + bytesMax() / 8;

@@ -33,11 +33,12 @@ import java.util.function.Supplier;
  * reject or evict. All sizes are in bytes. Thread-safe.
  *
  * <p>Memory is charged to an owner, usually a topic, through the view that {@link #of} returns. The
- * constants below charge one common owner. Each owner has a minimum, which is an eighth of the
- * budget. <b>For an owner that stays within its minimum, other owners' usage counts only up to
- * their minimums.</b> Their excess often cannot be reclaimed, so the budget may be overdrawn by one
- * minimum. A total of three minimums is available however far the budget is overdrawn, because a
- * restart or failover can load a topic that exceeds the whole budget.
+ * constants below charge one common owner. Each owner has a guaranteed minimum, which is an eighth
+ * of the budget. <b>When an owner within its minimum asks for memory, each other owner's usage
+ * counts only up to that owner's minimum.</b> Usage above a minimum often cannot be reclaimed, so
+ * the budget may be overdrawn by one minimum. A total of three minimums is available however far
+ * the budget is overdrawn, because a restart or failover can load a topic that exceeds the whole
+ * budget.
  */
 public final class HeapBudget {
   /**
@@ -51,8 +52,9 @@ public final class HeapBudget {
   private static final int MINIMUMS_PER_BUDGET = 8;
 
   /**
-   * How many minimums are always available: one for a topic that has filled the budget, one for the
-   * common owner, and one for all other owners.
+   * How many per-owner minimums (an eighth of the budget each) are available even if the budget is
+   * overdrawn: one for a topic that has filled the budget, one for clients without a topic, and one
+   * shared by all other owners.
    */
   private static final int GUARANTEED_MINIMUMS = 3;
 
@@ -225,9 +227,9 @@ public final class HeapBudget {
   }
 
   /**
-   * The budget's usage as it applies to this owner after taking {@code more} bytes. If the owner
-   * stays within its minimum, other owners count only up to theirs. Use this instead of {@link
-   * #bytes} to check any threshold other than the limit.
+   * The budget's usage as seen by this owner after it takes {@code more} bytes. While this owner
+   * stays within its guaranteed minimum, each other owner's usage counts only up to that minimum
+   * too. Use this instead of {@link #bytes} to check any threshold other than the limit.
    */
   public long effectiveBytes(long more) {
     long all = bytes() + more;
@@ -360,11 +362,12 @@ public final class HeapBudget {
   }
 
   /**
-   * Updates the amount charged to one user of the budget. Only whole blocks count, so most calls do
-   * not touch shared state; the connection and channel limits bound the remainder.
+   * Updates the amount charged to one connection or channel. The amount is rounded down to whole
+   * blocks, so most calls do not touch shared state. The limits on connections and channels bound
+   * the memory that goes uncounted.
    *
-   * @param counted the result of the previous call for this user; initially 0
-   * @param held the bytes that the user now retains; 0 when it stops
+   * @param counted the result of this caller's previous call; initially 0
+   * @param held the bytes that the caller now retains; 0 when it stops
    * @return the amount now charged
    */
   public long recount(long counted, long held) {
@@ -389,8 +392,8 @@ public final class HeapBudget {
   }
 
   /**
-   * Adds a queue whose members are admitted while usage is at most {@code limit}. Queues are served
-   * in the order in which they were added.
+   * Adds a queue of clients waiting for memory, which are admitted as long as the budget's usage
+   * stays within {@code limit}. Queues are served in the order in which they were added.
    */
   public WaitQueue line(long limit) {
     Line line = new Line(pool(), limit);
@@ -402,7 +405,7 @@ public final class HeapBudget {
   private static final class Line {
     final Pool pool;
     final long limit;
-    final Map<String, Deque<Reservation>> byOwner = new LinkedHashMap<>(); // in turn order
+    final Map<String, Deque<Reservation>> byOwner = new LinkedHashMap<>(); // round-robin order
     volatile int waiting;
     long heldBytes; // already charged to reservations that are waiting to grow
 
@@ -436,7 +439,7 @@ public final class HeapBudget {
     }
 
     private void count(int more) {
-      int before = waiting; // only the holder of the lock writes it
+      int before = waiting; // safe: written only under the pool's lock
       waiting = before + more;
     }
 
@@ -454,9 +457,10 @@ public final class HeapBudget {
     }
 
     /**
-     * The next reservation to admit: the one whose turn it is if it fits, otherwise one within its
-     * owner's guaranteed minimum, otherwise null. Reservations that are waiting to grow go first.
-     * Otherwise, more and more clients would start, and then wait while retaining memory.
+     * Returns the next waiting reservation to admit, or null. Owners are served round-robin, but a
+     * reservation within its owner's guaranteed minimum may go out of turn. Owners with
+     * reservations that already have memory and need more go first. Otherwise, more and more
+     * clients would get some memory and then wait for the rest.
      */
     private Reservation next() {
       boolean hasTurn = true;
@@ -507,9 +511,9 @@ public final class HeapBudget {
     }
 
     /**
-     * Whether the queue is full for this owner, given a capacity of {@code places} clients. As with
-     * memory, an owner with less than its minimum share of the places may exceed the capacity
-     * slightly.
+     * Whether the queue is full for this owner, given a capacity of {@code places} waiting clients.
+     * An owner with less than an eighth of the places may exceed the capacity by up to an eighth,
+     * so that other owners cannot shut it out.
      */
     public boolean isFull(long places) {
       if (line.waiting < places) {
@@ -633,8 +637,8 @@ public final class HeapBudget {
     }
 
     /**
-     * Waits until this reservation can grow to {@code wanted} bytes, ahead of the clients that have
-     * not started. Meanwhile, it keeps only the {@code held} bytes that are in use.
+     * Queues this reservation to grow to {@code wanted} bytes, ahead of clients that have no memory
+     * yet. While it waits, it keeps only the {@code held} bytes that are in use.
      *
      * @param onAdmitted runs on any thread
      * @return false, without waiting, if the reservations that are waiting to grow would retain

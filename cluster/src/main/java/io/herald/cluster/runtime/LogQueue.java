@@ -73,7 +73,10 @@ public final class LogQueue {
     return DROPPED.get();
   }
 
-  /** Whether a change that begins now might not fit in the audit log, and must be rejected. */
+  /**
+   * Whether a log queue is so full that audit lines could be dropped. New administrative changes
+   * must then be rejected.
+   */
   public static boolean isAuditBlocked() {
     return INSTALLED.stream().anyMatch(Bounded::isNearlyFull);
   }

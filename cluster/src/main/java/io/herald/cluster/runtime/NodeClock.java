@@ -41,7 +41,9 @@ public final class NodeClock {
 
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /** The slowdown while this clock is ahead: it loses one second per this many seconds. */
+  /**
+   * After the system clock is set back, this clock loses one second per this many until they agree.
+   */
   private static final int SLOWED_BY = 32;
 
   /**
@@ -54,7 +56,9 @@ public final class NodeClock {
   private static final long SET_FORWARD_MAX = Duration.ofSeconds(2).toNanos();
   private static final long JUMP_CONFIRMED_AFTER = Duration.ofMinutes(1).toNanos();
 
-  /** How long the clock must run without a step before it is trusted again. */
+  /**
+   * How long this clock must run after following a system clock jump before it is trusted again.
+   */
   private static final long TRUSTED_AFTER = Duration.ofHours(1).toNanos();
 
   /**
@@ -64,8 +68,9 @@ public final class NodeClock {
   private static final long SAMPLE_INTERVAL = Duration.ofMillis(1).toNanos();
 
   /**
-   * The maximum time between reading the two clocks. If the thread was paused in between, the
-   * readings are inconsistent, and deferred messages could be delivered too early.
+   * The maximum delay between reading the system clock and the monotonic clock for one sample.
+   * Slower samples are discarded: the thread was paused, and the mismatch could deliver deferred
+   * messages early.
    */
   private static final long SAMPLE_DURATION_MAX = Duration.ofMillis(1).toNanos() / 10;
 
@@ -78,7 +83,7 @@ public final class NodeClock {
   private final AtomicReference<Sample> last;
   private volatile Consumer<String> warnings = line -> {};
   private volatile Jump jump; // null unless the system clock has jumped
-  private volatile long steadySince; // on the monotonic clock
+  private volatile long steadySince; // monotonic time since which the clock has run steadily
   private volatile boolean wasDoubted;
   private volatile int steps;
   private boolean lacksDowntime; // resumed from the saved time; guarded by this
@@ -135,17 +140,22 @@ public final class NodeClock {
     return Instant.ofEpochSecond(0, node.now());
   }
 
-  /** Milliseconds since an arbitrary origin, for durations; not affected by steps. */
+  /**
+   * Milliseconds since an arbitrary origin, for durations; not affected by system clock changes.
+   */
   public static long monotonicMillis() {
     return Math.floorDiv(node.monotonic.getAsLong(), NANOS_PER_MILLI);
   }
 
-  /** Like {@code System.nanoTime()}, for durations; not affected by steps. */
+  /** Like {@code System.nanoTime()}, for durations; not affected by system clock changes. */
   public static long monotonicNanos() {
     return node.monotonic.getAsLong();
   }
 
-  /** How often this clock has followed a jump. A change invalidates all deadlines in memory. */
+  /**
+   * The number of times that this clock has followed a jump of the system clock (a step). When it
+   * changes, all deadlines in memory are invalid.
+   */
   public static int steps() {
     return node.steps;
   }
@@ -156,9 +166,10 @@ public final class NodeClock {
   }
 
   /**
-   * Whether data that has reached this age may be deleted. This requires that the clock has run
-   * without a step for {@code ageMillis}, which makes the age certain, or for an hour if that is
-   * shorter. Call this after reading the time, because reading may cause a step.
+   * Whether data that has reached this age may be deleted. This clock must have run without
+   * following a system clock jump for {@code ageMillis}, which makes the age certain, or for an
+   * hour if that is shorter. Call this after reading the time, because that read may make the clock
+   * follow a jump.
    */
   public static boolean mayExpire(long ageMillis) {
     return node.steadyNanos() / NANOS_PER_MILLI >= Math.min(ageMillis, ERROR_MAX.toMillis());
@@ -166,7 +177,8 @@ public final class NodeClock {
 
   /**
    * The earliest time at which data from {@code sinceMillis} has reached {@code ageMillis} and
-   * {@link #mayExpire} allows its deletion, assuming no further step. In milliseconds since 1970.
+   * {@link #mayExpire} allows its deletion, assuming that the clock does not jump. In milliseconds
+   * since 1970.
    */
   public static long expiryMillis(long sinceMillis, long ageMillis) {
     long steadyFrom = millis() - node.steadyNanos() / NANOS_PER_MILLI;
@@ -174,7 +186,10 @@ public final class NodeClock {
         sinceMillis + ageMillis, steadyFrom + Math.min(ageMillis, ERROR_MAX.toMillis()));
   }
 
-  /** Whether there was a step, a long downtime or a call of {@link #doubt} in the last hour. */
+  /**
+   * Whether, in the last hour, this clock has followed a jump of the system clock, the node has
+   * started after a long downtime, or {@link #doubt} was called.
+   */
   public static boolean isInDoubt() {
     return node.wasDoubted && node.steadyNanos() < TRUSTED_AFTER;
   }
@@ -182,10 +197,13 @@ public final class NodeClock {
   /** Whether this clock is not in doubt, and no jump of the system clock is pending. */
   public static boolean isTrusted() {
     return node.jump == null
-        && !isInDoubt(); // order matters: a step marks the clock as in doubt first
+        && !isInDoubt(); // check last: a step sets the doubt before it clears jump
   }
 
-  /** Suspends {@link #mayExpire} as a step does, because other nodes report a different time. */
+  /**
+   * Suspends deletion by age ({@link #mayExpire}) for up to an hour. Called when other nodes report
+   * a different time.
+   */
   public static void doubt() {
     node.beginDoubt();
   }
@@ -236,7 +254,8 @@ public final class NodeClock {
       lacksDowntime = true;
       onJump(downtime, read);
     } else if (downtime > ERROR_MAX.toNanos()) {
-      // Never treated as a jump: the stored time may be stale and would backdate new messages.
+      // The saved time is far behind the system clock. Use the system clock anyway, because
+      // continuing from a stale saved time would backdate new messages.
       beginDoubt();
       warnings.accept(
           ("according to the system clock, this node was down for %s. In case the"
@@ -291,10 +310,12 @@ public final class NodeClock {
     return expected;
   }
 
-  /** Computes the time while the system clock is far from this one. */
+  /**
+   * Returns the time while the system clock is far off, and follows it once the jump has lasted.
+   */
   private synchronized long jumped(Sample before, long expected, long now, long read) {
     if (!before.equals(last.get())) {
-      return now(); // another thread may have stepped
+      return now(); // retry, because another thread has updated the clock
     }
     long distance = now - expected;
     Jump known = jump;
@@ -305,7 +326,7 @@ public final class NodeClock {
     } else if (known == null || Math.abs(distance - known.nanos()) > SET_FORWARD_MAX) {
       onJump(distance, read);
     } else if (read - known.since() >= JUMP_CONFIRMED_AFTER) {
-      beginDoubt(); // before any thread sees the new time
+      beginDoubt(); // suspend expiry before any thread sees the new time
       last.set(new Sample(now, read, false));
       jump = null;
       lacksDowntime = false;

@@ -74,7 +74,7 @@ public class NodeRuntime {
     private record Value<T>(NodeRuntime owner, T value) {}
 
     private final Supplier<T> factory;
-    private Value<T> last = new Value<>(null, null); // may be stale, but its fields are final
+    private Value<T> last = new Value<>(null, null); // unsynchronized cache; immutable
 
     public Local(Supplier<T> factory) {
       this.factory = factory;

@@ -13,12 +13,13 @@ import java.time.Duration;
  */
 public final class SendWindow {
   /**
-   * The length of a measuring period, in round trips. Under load, a write waits for up to two other
-   * writes, so with only three round trips, the window could not grow.
+   * The length of the period over which completed bytes are counted, in round trips. Under load, a
+   * write takes up to three round trips because it waits for two others, so the window grows only
+   * with more.
    */
   private static final int ROUND_TRIPS = 4;
 
-  /** The longest measuring period: a tenth of an append's deadline. */
+  /** The longest period over which completed bytes are counted: a tenth of an append's timeout. */
   private static final long PERIOD_NANOS_MAX = Duration.ofSeconds(1).toNanos();
 
   private static final long NOT_TIMED = -1;

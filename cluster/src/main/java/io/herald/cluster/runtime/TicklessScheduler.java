@@ -134,7 +134,7 @@ public final class TicklessScheduler extends AbstractScheduler implements Closea
         executor.execute(nextDue == null ? task : this::runAndRepeat);
       } catch (RuntimeException failure) {
         executor.reportFailure(failure);
-      } catch (Error fatal) { // the JDK's timer would hide it
+      } catch (Error fatal) { // report it, or the JDK's executor would swallow it
         Thread.currentThread()
             .getUncaughtExceptionHandler()
             .uncaughtException(Thread.currentThread(), fatal);

@@ -27,9 +27,11 @@ import org.slf4j.LoggerFactory;
  * The ID under which a data directory owns objects in the archive. A copy of the directory takes a
  * new ID, so that it never modifies the original's objects; see decision 80. Thread-safe.
  *
- * <p>A directory is a copy if its path, inodes or restore mark differ from the recorded ones, or if
- * the archive has a higher counter for its ID. Each probe raises that counter, first in the
- * directory and then in the archive, so only another directory can have written a higher value.
+ * <p>A directory is a copy if its path, inodes or time of its last restore differ from the recorded
+ * ones. To detect other copies, a counter is stored both in the directory and, under the ID, in the
+ * archive. Each periodic check of the archive raises the counter, first in the directory and then
+ * in the archive, so a higher value in the archive can only come from another directory with this
+ * ID.
  *
  * <pre>
  * DIR/archive-owner   the random ID
@@ -41,8 +43,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class ArchiveOwner {
   /**
-   * How long a possible copy watches the archive's counter before it uses its ID. If the original
-   * is still running, it raises the counter twice in this time.
+   * How long a data directory that may be a copy waits before it uses its owner ID. If the original
+   * is still running, it increments the ID's counter in the archive twice in this time, exposing
+   * the copy.
    */
   static final Duration WATCH = Duration.ofMinutes(1);
 
@@ -50,15 +53,20 @@ public final class ArchiveOwner {
   private static final String ID = "archive-owner";
   private static final String CLAIM = "archive-claim";
 
-  /** The largest counter increment. Increments are random, so that two directories diverge. */
+  /**
+   * The largest increment of the counter that detects copied data directories. Increments are
+   * random, so that a copy and its original do not reach the same value.
+   */
   private static final int STEP_MAX = 1 << 24;
 
-  /** The counter if there is no claim file. The directory then adopts the archive's counter. */
+  /**
+   * The local counter's value if the claim file is missing; the archive's value is then adopted.
+   */
   private static final long UNKNOWN = -1;
 
   /**
-   * Called when the directory turns out to be a copy, to durably replace any other ID that names
-   * the owner of its objects. It may be called more than once.
+   * Called, possibly more than once, when the data directory turns out to be a copy. The listener
+   * must durably replace any other ID under which the original directory owns archive objects.
    */
   public interface CopyListener {
     CopyListener NONE = () -> {};
@@ -105,7 +113,7 @@ public final class ArchiveOwner {
       becomeCopy("it has been copied, moved or restored");
     } else {
       counter = Long.parseLong(lines[0]);
-      mayRunElsewhere = !lines[1].equals(mount); // else the directory lock rules it out
+      mayRunElsewhere = !lines[1].equals(mount); // on the same mount, the lock prevents it
     }
   }
 
@@ -123,7 +131,7 @@ public final class ArchiveOwner {
     }
   }
 
-  /** Without the ID that Linux provides, each start counts as another boot. */
+  /** Returns the Linux boot ID. If there is none, returns a random ID, as if after a reboot. */
   private static String boot() {
     try {
       return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
@@ -173,8 +181,9 @@ public final class ArchiveOwner {
   }
 
   /**
-   * Whether this directory must keep watching the archive's counter. A fresh disk snapshot has the
-   * same counter as its original, so it is detected only once the original raises the counter.
+   * Whether this data directory must still wait to rule out that it is a copy. A fresh disk
+   * snapshot has the same counter as its original, so it is detected only once the original raises
+   * the counter in the archive.
    */
   private boolean isWatching() {
     long now = nanos.getAsLong();
@@ -183,8 +192,9 @@ public final class ArchiveOwner {
   }
 
   /**
-   * Writes the claim file, and returns empty if that fails. The failure is tolerated, because a
-   * node with a full disk must still be able to evict its segments.
+   * Saves the next counter value in the claim file and returns it, or returns empty if the write
+   * fails. A failure is tolerated, because a node with a full disk must still be able to evict its
+   * segments.
    */
   private OptionalLong tryClaim(long next) {
     try {
@@ -203,7 +213,7 @@ public final class ArchiveOwner {
 
   private void becomeCopy(String reason) throws IOException {
     if (confirmed.isDone()) {
-      confirmed = new CompletableFuture<>(); // blocks deletions even if the next steps fail
+      confirmed = new CompletableFuture<>(); // stop archive deletions, even if the rest fails
     }
     listener.onCopy();
     takeNewId();
@@ -215,7 +225,10 @@ public final class ArchiveOwner {
         reason);
   }
 
-  /** Writes the claim file last, so that after a crash, the directory is still seen as a copy. */
+  /**
+   * Generates and stores a new owner ID. The claim file is written last, so that after a crash in
+   * between, a copied directory is detected again.
+   */
   private void takeNewId() throws IOException {
     String next = RandomName.of("");
     write(ID, next);

@@ -61,8 +61,8 @@ final class ArchiveProbe {
   }
 
   /**
-   * Runs the probe. It checks the counter first, so that a copied data directory takes a new ID
-   * before it can overwrite the original's probe object.
+   * Tests all request types against the archive. It first checks whether the data directory is a
+   * copy, so that a copy takes a new owner ID before it can overwrite the original's probe object.
    */
   CompletableFuture<Access> run() {
     Map<Permission, Throwable> ofCounter = new ConcurrentSkipListMap<>();
@@ -100,7 +100,7 @@ final class ArchiveProbe {
                     Permission.GET,
                     new IOException("an object that was just written cannot be read"));
               }
-              if (failures.isEmpty()) { // other failures explain the cause better
+              if (failures.isEmpty()) { // report the counter's failures only if nothing else failed
                 failures.putAll(ofCounter);
               }
               String proof = own.join() == nonce ? key + " " + nonce : "";
@@ -175,7 +175,10 @@ final class ArchiveProbe {
     }
   }
 
-  /** See {@link SegmentArchive#verifyProof}; blocks. */
+  /**
+   * Checks that this archive has another node's probe object; see {@link
+   * SegmentArchive#verifyProof}. Blocks.
+   */
   Done verify(String proof) throws IOException {
     String[] parts = proof.split(" ", -1);
     int found = ObjectArchive.isKey(parts[0]) ? read(parts[0]) : 0;

@@ -51,7 +51,9 @@ public final class DamageFinder implements LogBundleReader.Remains {
     return from < to ? OffsetRanges.of(from, to) : OffsetRanges.EMPTY;
   }
 
-  /** Call this after the last record. */
+  /**
+   * Returns the lost events and offsets, and the intact message count. Call after the last record.
+   */
   public Damage result() {
     endGap(Loss.END, segment.endOffset());
     return new Damage(loss, intactMessages);

@@ -41,10 +41,12 @@ final class DirectoryStore implements ObjectStore {
   private static final String TEMPORARY = ".upload-";
   private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
 
-  /** The JDK copies each read or write through a native buffer of its size. */
+  /**
+   * The chunk size for file I/O, because the JDK allocates a native buffer as large as each call.
+   */
   private static final int STEP_BYTES = 64 << 10;
 
-  /** Fsyncing in steps keeps the last fsync of a large object within the timeout. */
+  /** Bytes written between fsyncs, so that the final fsync of a large object does not time out. */
   private static final long SYNC_BYTES = 8 << 20;
 
   private final Path root;
@@ -63,7 +65,9 @@ final class DirectoryStore implements ObjectStore {
     this.seen = seen;
   }
 
-  /** A store for reading an archive that must have its marker already. */
+  /**
+   * A store for reading an existing archive. A missing marker file means that it is not mounted.
+   */
   static DirectoryStore existing(Path root) {
     var store = new DirectoryStore(root, null);
     store.recorded = root.toString();
@@ -178,7 +182,10 @@ final class DirectoryStore implements ObjectStore {
         objects, isFull ? Optional.of(objects.get(objectsMax - 1).key()) : Optional.empty());
   }
 
-  /** Adds files depth first and by name; {@code after} is a path in the directory, or null. */
+  /**
+   * Lists the files under a directory, depth first and by name. The listing resumes after the path
+   * {@code after}, or starts at the beginning if that is null.
+   */
   private void collect(Path directory, Path after, List<Listed> objects, int objectsMax)
       throws IOException {
     Path first = after == null ? null : directory.resolve(after.getName(directory.getNameCount()));
@@ -211,7 +218,7 @@ final class DirectoryStore implements ObjectStore {
       }
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
       if (FileStatus.isDirectory(
-          path, LinkOption.NOFOLLOW_LINKS)) { // no symlinks: listed objects may get deleted
+          path, LinkOption.NOFOLLOW_LINKS)) { // skip symlinks: listed files may be deleted
         collect(path, null, objects, objectsMax);
       }
     } else if (ObjectArchive.isKey(name)) {

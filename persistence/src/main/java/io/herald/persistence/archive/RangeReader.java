@@ -11,16 +11,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Reads one object with ranged requests. A range that is fetched on demand is small, so the memory
- * that the caller reserved for the stream covers it. Read-ahead is charged to a budget, and never
- * exceeds the amount read so far, so reading a single event downloads little.
+ * Reads one archive object with ranged requests. Ranges fetched on demand are small enough to fit
+ * in the memory that the caller has already reserved for reading. Read-ahead is charged to a
+ * budget, and never exceeds the amount read so far, so reading a single event downloads little.
  *
  * <p>One thread reads at a time. Any thread may close the reader, which does not block.
  */
 final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
   /**
-   * The size of the object's tail, which is fetched in one request. It usually contains the table
-   * of parts, the last part, and the index of the second-to-last part.
+   * How many bytes at the end of an archived segment are fetched in one request. They usually
+   * contain the object's table of contents, its last part, and the index of its second-to-last
+   * part.
    */
   private static final int TAIL_BYTES = 48 << 10;
 
@@ -30,7 +31,9 @@ final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
   private static final int FIRST_BYTES = 64 << 10;
   private static final int NEEDED_BYTES_MAX = 256 << 10;
 
-  /** Just under 1 MiB, so that two arrays fit a 2 MiB region of the garbage collector. */
+  /**
+   * The size of a read-ahead request: just under 1 MiB, so that two buffers fit a 2 MiB GC region.
+   */
   private static final int AHEAD_RANGE_BYTES = 1000 << 10;
 
   private static final int AHEAD_BYTES_MAX = 4 * AHEAD_RANGE_BYTES;

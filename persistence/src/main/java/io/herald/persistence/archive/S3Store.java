@@ -207,7 +207,7 @@ final class S3Store implements ObjectStore {
     try {
       call(() -> client().deleteObject(request -> request.bucket(bucket.name()).key(name)));
     } catch (ArchiveException e) {
-      if (e.kind() != Kind.MISSING) { // unlike Amazon, some vendors report a missing object
+      if (e.kind() != Kind.MISSING) { // Amazon ignores missing objects, but others do not
         throw e;
       }
     }

@@ -75,8 +75,9 @@ public interface SegmentArchive {
   String directoryId();
 
   /**
-   * Completes once a probe has shown that no other data directory uses the same {@link
-   * #directoryId}. No object may be deleted until then. Has no timeout, and never fails.
+   * Completes once a {@link #probe} has shown that no other data directory uses the same {@link
+   * #directoryId}. Until then, the caller must not delete any object from the archive. The returned
+   * stage has no timeout and never fails.
    */
   CompletionStage<Done> whenConfirmed();
 
@@ -87,10 +88,11 @@ public interface SegmentArchive {
   CompletionStage<Access> probe();
 
   /**
-   * Verifies that another node uses this archive. Fails with {@code MISSING} if it does not, and
-   * with {@code CORRUPT} if the node has restarted since.
+   * Verifies that another node uses the same archive as this node, by reading an object that the
+   * other node wrote. Fails with {@code MISSING} if the archives differ, and with {@code CORRUPT}
+   * if the other node has restarted since it reported {@code proof}.
    *
-   * @param proof the node's {@link Access#proof}
+   * @param proof the other node's {@link Access#proof}, which identifies the object
    */
   CompletionStage<Done> verifyProof(String proof);
 

@@ -125,7 +125,10 @@ public final class CassandraLeaseTable implements LeaseTable {
     return settingsIn(settingsRow());
   }
 
-  /** Merges a node's state into the stored settings. Blocks. */
+  /**
+   * Merges a node's settings into the stored settings. Blocks. The write timestamp is the previous
+   * one plus 1 instead of the current time, because node clocks may differ.
+   */
   public void store(DataSettings settings) throws IOException {
     Optional<Row> row = settingsRow();
     DataSettings merged = settings.among(List.of(settingsIn(row)), false);
@@ -135,7 +138,7 @@ public final class CassandraLeaseTable implements LeaseTable {
             "INSERT INTO " + ownerships + " (key, epoch, owner) VALUES (?, 0, ?) USING TIMESTAMP ?",
             SETTINGS,
             new String(Json.write(shared), UTF_8),
-            row.map(found -> found.getLong("written")).orElse(0L) + 1); // node clocks may differ
+            row.map(found -> found.getLong("written")).orElse(0L) + 1);
   }
 
   private Optional<Row> settingsRow() {

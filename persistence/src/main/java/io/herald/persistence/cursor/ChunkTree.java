@@ -47,7 +47,7 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     /** Whether the change may affect this subtree. */
     boolean touches(ChunkTree<C> part, long low, long high);
 
-    /** The entries in {@code [low, high)} after the change. */
+    /** Applies the change to a chunk, and returns the resulting entries in {@code [low, high)}. */
     ChunkTree<C> rewrite(C chunk, long low, long high);
   }
 
@@ -162,7 +162,10 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     return concat(branch.left.edited(edit, low, middle), branch.right.edited(edit, middle, high));
   }
 
-  /** Joins two trees, and combines the chunks at the seam so that small ones do not accumulate. */
+  /**
+   * Joins two trees. Merges the last chunk of the left tree with the first chunk of the right tree
+   * where possible, so that small chunks do not accumulate.
+   */
   private static <C extends Chunk<C>> ChunkTree<C> concat(ChunkTree<C> left, ChunkTree<C> right) {
     if (left.size == 0 || right.size == 0) {
       return join(left, right);

@@ -68,7 +68,7 @@ public sealed interface CursorEvent {
       long follows)
       implements CursorEvent, LazilyStored {
 
-    /** A flush that does not depend on earlier ones. */
+    /** Creates a cursor flush that can be applied even if earlier flushes were lost. */
     public CursorAdvanced(
         long ackFloor,
         OffsetRanges finished,

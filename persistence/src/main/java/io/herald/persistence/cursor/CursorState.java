@@ -56,7 +56,10 @@ public record CursorState(
   public record Seeks(long count, long lastOffset) {
     public static final Seeks NONE = new Seeks(0, 0);
 
-    /** A number that increases whenever a seek makes the message at this offset unread. */
+    /**
+     * The seek generation of the message at this offset. It increases whenever a seek moves the
+     * channel to or before the offset, so that the message is read again.
+     */
     public long generation(long offset) {
       return offset >= lastOffset ? count : count - 1;
     }
@@ -70,12 +73,13 @@ public record CursorState(
   public static final int RANGES_MAX = 1_500_000;
 
   /**
-   * Maximum number of offsets to track individually as never delivered after a lost flush. After a
-   * restore, the gap may span billions of offsets.
+   * If a cursor flush was lost, the messages that it covered are marked as never delivered, with
+   * one entry each, up to this limit. A limit is needed because billions of offsets may be affected
+   * after a restore.
    */
   private static final int UNKNOWN_MAX = 100_000;
 
-  /** A cursor without numbered flushes. */
+  /** Creates a cursor with flush number 0 and no seeks. */
   public CursorState(
       long ackFloor,
       OffsetRanges acked,
@@ -188,10 +192,10 @@ public record CursorState(
   }
 
   /**
-   * Applies a flush that follows a gap: a power failure lost earlier events, so the outcome of the
-   * messages they covered is unknown. Messages not known to be finished count as never delivered.
-   * If there are too many to track individually, only the event's ack floor is applied, and the
-   * channel reads them again.
+   * Applies a flush when earlier flushes were lost in a power failure. The outcome of the messages
+   * that the lost flushes covered is unknown, so they count as never delivered unless they are
+   * known to be finished. If there are too many to track individually, only the new flush's ack
+   * floor is applied, and the channel reads the messages again.
    */
   private CursorState afterLoss(CursorAdvanced next) {
     long from = Math.max(readTo, next.ackFloor());
@@ -209,8 +213,9 @@ public record CursorState(
     DeferredSpan.Changes spans = event.parked();
     PendingMessages changes = event.pending();
     if (!spans.unfinished().isEmpty()) {
-      // These messages are no longer parked, but the event that set their due times may have
-      // been lost. Treat them as never delivered, so that their due times are checked again.
+      // These deferred messages used to be summarized in a span and are now tracked
+      // individually. The flush that stored their due times may have been lost, so mark them
+      // as never delivered, which makes the channel check their due times again.
       OffsetRanges read = spans.unfinished().within(0, readTo);
       OffsetRanges unparked = read.without(read.within(ackFloor, readTo).without(acked));
       changes = PendingMessages.neverDelivered(unparked).overriddenBy(changes);
@@ -253,9 +258,9 @@ public record CursorState(
   }
 
   /**
-   * Builds the next state, in which the ack floor and readTo never decrease. A floor that reaches a
-   * finished range advances to the end of that range or to the first parked message, whichever is
-   * lower.
+   * Builds the next cursor state; the ack floor and the read position never decrease. If the
+   * offsets directly at the new floor are finished, the floor advances past them, but never past a
+   * deferred message that is still waiting in one of the {@code spans}.
    */
   private CursorState settled(
       long newFloor,
@@ -366,7 +371,7 @@ public record CursorState(
         new Codec<>(PendingMessages::write, PendingMessages::read, EMPTY);
 
     private final ChunkTree<Entries> tree;
-    private Place<Entries> recent; // last lookup; the value is immutable, so races are harmless
+    private Place<Entries> recent; // caches the last chunk found; races are harmless
 
     private PendingMessages(ChunkTree<Entries> tree) {
       this.tree = tree;

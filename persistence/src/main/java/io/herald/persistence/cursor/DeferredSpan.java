@@ -5,9 +5,9 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Summarizes many messages that were published as deferred. Their due times are in the log, so the
- * span stores only an offset range and the earliest due time that belongs to it. Other messages may
- * be interleaved with them.
+ * Summarizes many messages that were published as deferred. Each message's due time is stored in
+ * the log, so the span stores only the bounds of their offsets and due times. The offset range may
+ * also contain messages that do not belong to the span.
  *
  * @param from lower bound of the offsets, inclusive
  * @param to upper bound of the offsets, exclusive
@@ -100,12 +100,14 @@ public record DeferredSpan(
   }
 
   /**
-   * The complete state of the offset ranges in which spans changed. It replaces the previous state
-   * of those ranges, so no message is lost if earlier changes were lost or arrive late.
+   * An update to a cursor's deferred spans. It overwrites everything that the cursor knows about
+   * the offsets in {@code covered}. Because it is not a delta, no message is lost if an earlier
+   * update was lost or arrives late.
    *
-   * @param covered the offset ranges; any offset not listed in the other components is finished
-   * @param spans all spans in these ranges, sorted by offset
-   * @param unfinished the unfinished messages in these ranges that are not in a span
+   * @param covered the offsets to overwrite; those in neither {@code spans} nor {@code unfinished}
+   *     are finished
+   * @param spans all spans in {@code covered}, sorted by offset
+   * @param unfinished the unfinished messages in {@code covered} that are not in a span
    */
   public record Changes(OffsetRanges covered, List<DeferredSpan> spans, OffsetRanges unfinished) {
     public static final Changes NONE =

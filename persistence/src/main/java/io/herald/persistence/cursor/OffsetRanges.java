@@ -30,7 +30,7 @@ public final class OffsetRanges {
       new Codec<>(OffsetRanges::write, OffsetRanges::read, EMPTY);
 
   private final ChunkTree<Ranges> tree;
-  private Place<Ranges> recent; // last lookup; the value is immutable, so races are harmless
+  private Place<Ranges> recent; // caches the last chunk found; races are harmless
 
   private OffsetRanges(ChunkTree<Ranges> tree) {
     this.tree = tree;
@@ -294,11 +294,14 @@ public final class OffsetRanges {
   private static final class Ranges extends ChunkTree.Chunk<Ranges> {
     static final Ranges NONE = new Ranges(0, 0, 0, new int[0], null);
 
-    /** A chunk with at most this many ranges is not worth converting to relative bounds. */
+    /**
+     * Chunks with at most this many ranges store absolute offsets, because converting them to
+     * 32-bit relative offsets would save too little memory.
+     */
     private static final int SMALL = 32;
 
-    private final int[] relative; // bounds minus the first start; null if too few or too large
-    private final long[] absolute; // used instead if relative is null; otherwise null
+    private final int[] relative; // offsets from the chunk's start; null if absolute is used
+    private final long[] absolute; // for chunks with few ranges or a huge extent; otherwise null
 
     private Ranges(long from, long to, long offsetCount, int[] relative, long[] absolute) {
       super((relative == null ? absolute.length : relative.length) / 2, from, to, offsetCount);

@@ -15,8 +15,9 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   public static final int RANGES_MAX = 1024;
 
   /**
-   * The higher limit that applies while an old message is unfinished, so that offsets above that
-   * message can still be added exactly.
+   * Maximum number of stored ranges while an old message is unfinished. Ranges above that message
+   * are retained beyond {@link #RANGES_MAX}, because offsets may still be added between them, and
+   * duplicates can be detected only in stored ranges.
    */
   static final int OPEN_RANGES_MAX = 8192;
 
@@ -35,16 +36,19 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
     return foldedCount == 0 && recent.isEmpty();
   }
 
-  /** Whether the set contains an offset. False for an offset that is only counted. */
+  /**
+   * Whether the set contains an offset. Always false for old offsets that were reduced to a count.
+   */
   public boolean contains(long offset) {
     return recent.contains(offset);
   }
 
   /**
-   * Adds offsets. Offsets below {@code foldedTo} have already been counted and are ignored, except
-   * for the {@code openCount} offsets just below it.
+   * Adds offsets to the set. Offsets below {@code foldedTo} are assumed to be counted already and
+   * are ignored, except for the {@code openCount} offsets just below {@code foldedTo}.
    *
-   * @param floor no lower offset will be added later, so lower offsets can be reduced to a count
+   * @param floor later calls will add no offset below this, so the set may replace the lower
+   *     offsets with their count
    */
   public OffsetTally with(OffsetRanges more, long floor) {
     if (more.isEmpty()) {
@@ -66,8 +70,9 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   }
 
   /**
-   * Removes all offsets at or above {@code offset}. If some of them are only counted, the result is
-   * empty, because the number of counted offsets below {@code offset} is unknown.
+   * Removes all offsets at or above {@code offset}. If {@code offset} lies among the old offsets
+   * that were reduced to a count, the result is empty, because it is unknown how many of them are
+   * lower.
    */
   public OffsetTally below(long offset) {
     return offset < foldedTo

@@ -64,8 +64,8 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   }
 
   /**
-   * Sets the ownership whose epoch is stamped on events from now on. If this is never called, or if
-   * the store itself fences former leaders, events are neither stamped nor padded.
+   * Stamps all further events with the leader epoch of {@code ownership}. If this is never called,
+   * or if the store itself fences former leaders, events get no epoch stamp and no no-op padding.
    */
   public void ownedBy(Ownership ownership) {
     epoch = ownership.isFencedByStore() ? UNSHARED : ownership.epoch();
@@ -96,7 +96,7 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
    *
    * @param sequenceNr supplies the event's sequence number; called only during replay
    */
-  @SuppressWarnings("unchecked") // all other events are of type E
+  @SuppressWarnings("unchecked") // an event that is not Replayed or a no-op is an E
   public S apply(S state, Object event, LongSupplier sequenceNr) {
     if (event instanceof Replayed replayed) {
       return replay(state, replayed, sequenceNr.getAsLong());
@@ -150,10 +150,10 @@ public final class OwnedEvents<E, S> extends EventAdapter<Object, Object> {
   }
 
   /**
-   * Identifies the writer of an event; later writers compare as greater. Stored with each event of
-   * a persistence ID whose leader can change, as {@code epoch.life}. Unstamped events were written
-   * while only one node could write to the store, which may be before or after stamped events; they
-   * are never late.
+   * Identifies the writer of an event; later writers compare as greater. If the leader of a
+   * persistence ID can change, each event is stored with this stamp, as {@code epoch.life}. Events
+   * without a stamp were written while only one node could write to the store. They may precede or
+   * follow stamped events, and replay never skips them as late writes of a former leader.
    *
    * @param epoch the leader's epoch; 0 if unstamped
    * @param life increases with each recovery, even if the persistence ID was deleted and reused: a

@@ -67,8 +67,8 @@ final class BackgroundSync {
   }
 
   /**
-   * Called on the writing thread after each append; cheap if the file is already waiting for its
-   * sync.
+   * Schedules a file for the next background fsync. Called on the writing thread after each append;
+   * cheap if the file is already scheduled.
    */
   void written(EventLog log, LogFile file) {
     if (!written.containsKey(file)) {
@@ -89,7 +89,8 @@ final class BackgroundSync {
   }
 
   private void sync(LogFile file, EventLog log) {
-    // Remove the file before the fsync, so that the next round covers concurrent writes.
+    // Unmark the file before the fsync. A write during the fsync then marks it again, so the
+    // next round syncs that write.
     written.remove(file);
     try {
       log.sync(file);

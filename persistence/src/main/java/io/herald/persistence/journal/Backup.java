@@ -45,15 +45,22 @@ public final class Backup extends InputStream {
   private boolean hasCheckpoints;
   private boolean isEnding;
 
-  /** The order of the checkpoints. Each step completes in all parts before the next starts. */
+  /**
+   * The stages in which a backup captures files, in order. Every part of the store completes a
+   * stage before any part starts the next.
+   */
   public enum Step {
     /**
-     * The channel cursors. They come first because a message may be finished after it was moved to
-     * another topic, such as a dead-letter topic.
+     * The channel cursors. They are captured before the messages, so that a message that the backup
+     * records as finished by a move to another topic, such as a dead-letter topic, is also in the
+     * backup of that topic.
      */
     PROGRESS,
     MESSAGES,
-    /** Topics come last, because a partition would drop a channel that its topic does not list. */
+    /**
+     * The topic metadata. It is captured last so that it lists all channels in the backup; a
+     * restored partition would drop a channel that its topic does not list.
+     */
     TOPICS
   }
 

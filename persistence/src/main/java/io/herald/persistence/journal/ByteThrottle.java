@@ -8,13 +8,13 @@ import java.util.concurrent.TimeUnit;
  */
 public final class ByteThrottle {
   /**
-   * Up to this much time without a charge is credited, so that the time spent transferring shortens
-   * the next pause.
+   * The burst allowance. Time that passes between two calls of {@link #charge} is subtracted from
+   * the next pause, up to this limit.
    */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private final double nanosPerByte;
-  private long paidNanos; // the time by which the rate permits all bytes charged so far
+  private long paidNanos; // when the bytes so far would be sent at the rate limit
 
   /** Creates a throttle; the rate must be positive. */
   public ByteThrottle(long bytesPerSecond, long nowNanos) {

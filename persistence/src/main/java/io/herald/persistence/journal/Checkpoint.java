@@ -38,7 +38,7 @@ public final class Checkpoint implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Checkpoint.class);
   static final int PAGE_BYTES = 1 << 20;
 
-  /** Name prefix of the hard link directories, which keep deleted files on disk. */
+  /** Name prefix of the directories that contain a backup's hard links to the store's files. */
   private static final String PREFIX = "backup-";
 
   /**
@@ -59,7 +59,7 @@ public final class Checkpoint implements AutoCloseable {
   private Storage.File reading; // the head of unread; null until that file is opened
   private long position;
 
-  /** A prefix of a file. */
+  /** The first {@code bytes} of a store file, which the backup reads through a hard link. */
   private record Part(Path link, String name, long bytes, EventLog.FileTask beforeCopy) {}
 
   public Checkpoint(EmbeddedStore store) {
@@ -89,7 +89,7 @@ public final class Checkpoint implements AutoCloseable {
         log.withDeletionLock(
             () -> {
               addSnapshots(persistenceId, parts);
-              EventLog.View view = log.view(); // taken last, so no snapshot is newer
+              EventLog.View view = log.view(); // after snapshots, so none is ahead of the log
               log.writeBack();
               for (LogFile file : view.files()) {
                 boolean isGrowing = view.isLast(file) && !file.isCompressed();
@@ -108,9 +108,9 @@ public final class Checkpoint implements AutoCloseable {
   }
 
   /**
-   * Adds the markers of a log's missing files. Without them, a restored node would consider the log
-   * complete and skip the missing messages. Also adds any of those files that have since been put
-   * back.
+   * Adds to the backup the marker files that record which of a log's files are missing. Without the
+   * markers, a restored node would consider the log complete and skip the missing messages. Also
+   * adds any missing file that an operator has put back since.
    */
   private void addMissing(EventLog log, EventLog.View view, Path directory, List<Part> parts)
       throws IOException {
@@ -201,7 +201,7 @@ public final class Checkpoint implements AutoCloseable {
 
   private void read(Part part, ByteBuffer target) throws IOException {
     if (reading == null) {
-      part.beforeCopy().run(); // not done in add(), which is repeated if the log changes
+      part.beforeCopy().run(); // deferred until now, because add() may be repeated
       if (!FileStatus.exists(part.link())) {
         throw new IOException("the disk is too full to retain deleted messages for a backup");
       }

@@ -55,15 +55,16 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
   }
 
   /**
-   * Removes and returns the highest sequence number of a log, for its first recovery; 0 if unknown.
-   * Once the log has been recovered, it may grow beyond this number.
+   * Removes and returns the highest sequence number that the shutdown marker recorded for a log; 0
+   * if unknown. Only the log's first recovery uses the number, because later writes make it
+   * outdated.
    */
   long take(String persistenceId) {
     Long known = highest.remove(persistenceId);
     return known == null ? 0 : known;
   }
 
-  /** Records a sequence number that the log must reach when it is first recovered. */
+  /** Records that a log has lost events if its first recovery ends below this sequence number. */
   void expect(String persistenceId, long sequenceNr) {
     highest.merge(persistenceId, sequenceNr, Math::max);
   }

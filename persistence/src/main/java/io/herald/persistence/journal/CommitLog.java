@@ -40,7 +40,10 @@ final class CommitLog {
   private static final int CHECKED_BYTES = 24;
   private static final long RETRY_NANOS = 1_000_000_000;
 
-  /** Larger batches are written directly to their log file, which is just as cheap. */
+  /**
+   * {@link #offer} accepts batches up to this size. Larger batches bypass the commit log, because
+   * writing them directly to their log file is just as cheap.
+   */
   private static final int OFFERED_BYTES_MAX = 4096;
 
   private final Storage storage;
@@ -200,7 +203,10 @@ final class CommitLog {
     return CommitFile.create(storage, directory.resolve(nextFile++ + SUFFIX));
   }
 
-  /** Switches to the other commit file once that file's batches are durable in their log files. */
+  /**
+   * Switches from the full commit file to the other of the two commit files. Waits until the
+   * batches in that other file are durable in their log files, so that it can be overwritten.
+   */
   private void roll() throws IOException {
     if (flushFails) {
       throw new IOException(
@@ -212,7 +218,10 @@ final class CommitLog {
     flushing = CompletableFuture.supplyAsync(() -> flushWithRetries(full), flusher);
   }
 
-  /** Calls {@link #flush} until it succeeds, because the file is needed until then. */
+  /**
+   * Retries {@link #flush} until it succeeds or the store closes. Until then, the commit file may
+   * contain the only durable copy of its batches, so it cannot be reused.
+   */
   private CommitFile flushWithRetries(CommitFile full) {
     while (true) {
       try {
@@ -251,7 +260,7 @@ final class CommitLog {
   private void flush(LogFile file, EventLog log, AtomicInteger failures) {
     try {
       log.sync(file);
-    } catch (Throwable e) { // including OutOfMemoryError: the batches are still needed
+    } catch (Throwable e) { // even after an OutOfMemoryError, retain the commit file
       failures.incrementAndGet();
       monitor.failed("fsync of " + file.path(), e);
     }
@@ -287,8 +296,7 @@ final class CommitLog {
     }
     CommitFile damaged = active;
     if (damaged != null) {
-      Files.deleteIfExists(
-          flush(damaged).path); // delete before closing, because this may be retried
+      Files.deleteIfExists(flush(damaged).path); // before close(), so a retry finds the file open
       active = null;
       damaged.file.close();
     }
@@ -395,8 +403,8 @@ final class CommitLog {
     }
 
     /**
-     * Appends a group. The first append after creating or clearing the file also writes the file
-     * header.
+     * Appends a group of batches. The first append after creating or clearing the file also writes
+     * the file header.
      */
     void append(Group group, long bytesMax) throws IOException {
       long bytes = HEADER_BYTES + group.bytes();
@@ -608,9 +616,9 @@ final class CommitLog {
     }
 
     /**
-     * Whether a later group exists beyond the point where {@link #next} returned null, which means
-     * that reading stopped at damage and not at the end. False for a cleared file, which has only
-     * stale groups.
+     * Whether the commit file has more groups of batches after the position where {@link #next}
+     * returned null. If so, reading stopped at corrupt data and not at the end. Always false for a
+     * file that was cleared for reuse, because its remaining groups are obsolete.
      */
     boolean hasUnreachableGroups() throws IOException {
       var header = ByteBuffer.allocate(HEADER_BYTES);

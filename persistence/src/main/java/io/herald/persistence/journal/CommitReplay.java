@@ -144,8 +144,8 @@ final class CommitReplay {
       return;
     }
     if (batch.position() > target.bytes()) {
-      // The preceding data was written without fsync, under another durability setting, and was
-      // lost.
+      // The log file ends before this batch's position. The data in between was written without
+      // fsync, under another durability setting, and was lost in the crash.
       LOG.warn(
           "{} ends before position {}, where its entries in the commit log start; the"
               + " data in between was lost, so later events cannot be restored",

@@ -97,7 +97,7 @@ interface CommitStage extends AutoCloseable {
         commit.confirmed().complete(Done.getInstance());
       } catch (IOException e) {
         monitor.failed("write to " + log.directory(), e);
-        log.noteDamage(e); // must happen before the next batch arrives
+        log.noteDamage(e); // before the next batch is appended to this log
         commit.fail(e);
       } catch (Throwable e) { // including OutOfMemoryError, because a caller is waiting
         commit.fail(e);
@@ -233,8 +233,8 @@ interface CommitStage extends AutoCloseable {
                   part.marks.stream().map(EventLog.Mark::file).distinct().toList()) {
                 log.force(file);
               }
-              // A concurrent fsync that failed may have lost these batches, and the commit log
-              // has no copy of them.
+              // Fail these batches if another thread's fsync of the same log failed meanwhile.
+              // That failure may have discarded them, and the commit log has no copy.
               if (log.failedFsyncs() != failedBefore) {
                 throw new IOException("another fsync of the same log has just failed");
               }
@@ -251,7 +251,9 @@ interface CommitStage extends AutoCloseable {
       fsync.close();
     }
 
-    /** Batches of a group that become durable together. */
+    /**
+     * The batches of a group commit that are made durable together, in one log or the commit log.
+     */
     private final class Part {
       private final List<Commit> commits = new ArrayList<>();
       private final List<EventLog.Mark> marks = new ArrayList<>(); // log end after each commit

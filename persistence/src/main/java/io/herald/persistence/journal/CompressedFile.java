@@ -27,7 +27,7 @@ final class CompressedFile implements Storage.File {
   private final Summary summary;
   private volatile boolean hasDamagedCopy;
 
-  // A soft reference, because thousands of files stay open after their last use.
+  // Softly referenced to limit heap use, because thousands of files stay open while unused.
   private volatile SoftReference<List<Frame>> index = new SoftReference<>(null);
 
   private CompressedFile(Storage.File stored, Summary summary, boolean hasDamagedCopy) {
@@ -47,7 +47,7 @@ final class CompressedFile implements Storage.File {
       return Optional.of(new CompressedFile(stored, first, false));
     }
     if (LogFile.incarnationOf(stored).isPresent()) {
-      return Optional.empty(); // uncompressed; its last message could resemble a summary
+      return Optional.empty(); // uncompressed file; its tail could mimic a summary
     }
     long bytes = stored.bytes();
     Summary last = bytes < Summary.BYTES ? null : Summary.read(stored, bytes - Summary.BYTES);
@@ -75,8 +75,8 @@ final class CompressedFile implements Storage.File {
   }
 
   /**
-   * Whether a damaged copy of the summary or index has been found so far. Such damage loses no
-   * events.
+   * Whether damage has been found in the file's metadata (the summary or the frame index). The
+   * metadata is stored twice, so damage to one copy loses no events.
    */
   boolean hasDamagedCopy() {
     return hasDamagedCopy;
@@ -110,8 +110,9 @@ final class CompressedFile implements Storage.File {
   }
 
   /**
-   * Where to start scanning for a sequence number: an atomic write that starts at or before it,
-   * usually in the same frame, or else the first record.
+   * The position from which to scan for a sequence number: the start of an atomic write at or
+   * before that number, usually in the same compressed frame. Falls back to the file's first
+   * record.
    */
   LogFile.SparseIndex.Entry floor(long sequenceNr) throws IOException {
     List<Frame> frames = frames();
@@ -122,7 +123,10 @@ final class CompressedFile implements Storage.File {
             frames.get(found).recordPosition(), frames.get(found).sequenceNr());
   }
 
-  /** Where to continue after damage: the first indexed write that starts after a position. */
+  /**
+   * The position of the first atomic write in the index that starts after {@code position}. A
+   * reader resumes there after corrupt data.
+   */
   OptionalLong writeAfter(long position) throws IOException {
     return frames().stream()
         .mapToLong(Frame::recordPosition)
@@ -193,7 +197,10 @@ final class CompressedFile implements Storage.File {
     return frames;
   }
 
-  /** Finds the frames by their headers, each of which contains its own position. */
+  /**
+   * Rebuilds a damaged index by scanning the file for frame headers. A header is recognized because
+   * it stores its own file position.
+   */
   private List<Frame> findFrames() throws IOException {
     List<Frame> frames = new ArrayList<>();
     var window = ByteBuffer.allocate(4096);

@@ -28,12 +28,12 @@ final class CompressedFileWriter {
       PER_THREAD.get().slice(plain.capacity(), Frame.BYTES + FrameCodec.STORED_BYTES_MAX);
   private final List<Frame> frames = new ArrayList<>();
   private final CRC32C body = new CRC32C();
-  private long position; // the position in the original file of the first byte in plain
+  private long position; // where the plain buffer starts in the uncompressed file
   private long storedBytes = Summary.BYTES; // where the next frame starts
   private LogRecord.Header record; // the most recently started record; null before the first
   private int bodyLeft;
   private LogFile.SparseIndex.Entry lastWrite;
-  private LogFile.SparseIndex.Entry firstWrite; // first to start in this frame, or null
+  private LogFile.SparseIndex.Entry firstWrite; // this frame's first write, or null
 
   /** Thrown if the original has a damaged record or ends inside an atomic write. */
   static final class DamagedException extends IOException {
@@ -181,7 +181,7 @@ final class CompressedFileWriter {
     return new Summary(frames.size(), position, firstSequenceNr, record.sequenceNr(), storedBytes);
   }
 
-  /** The index and the second copy of the summary. */
+  /** Encodes the end of the file: the frame index, followed by a second copy of the summary. */
   private ByteBuffer end(Summary summary) {
     var end = ByteBuffer.allocate(summary.frames() * Frame.BYTES + Summary.BYTES);
     frames.forEach(frame -> frame.encode(end));

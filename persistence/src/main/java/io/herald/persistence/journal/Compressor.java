@@ -50,8 +50,8 @@ public final class Compressor implements Compression {
   private static final int FREE_BYTES_PER_WAITING_BYTE = 10;
 
   /**
-   * Maximum number of logs to compress concurrently: one per event loop, because each loop fills
-   * logs.
+   * Maximum number of logs to compress concurrently. It matches the default number of event loops,
+   * because every loop produces data to compress.
    */
   private static final int PARALLELISM =
       Math.max(1, Math.min(8, Runtime.getRuntime().availableProcessors() / 2));
@@ -68,10 +68,12 @@ public final class Compressor implements Compression {
     boolean reads(String persistenceId);
 
     /**
-     * Called at startup and after each write for the logs that this policy {@link #reads}, and for
-     * any log that gets a new file, is purged, or is written although it is sealed.
+     * Determines which logs are sealed. Called at startup and after each write for the logs that
+     * this policy {@link #reads}. Also called for any log that gets a new file, is purged, or is
+     * written after it was sealed.
      *
-     * @return the logs that are sealed as a result, including this one if it is sealed
+     * @return the persistence IDs of the logs that this log shows to be sealed, including its own
+     *     if it is sealed
      */
     List<String> changed(String persistenceId) throws IOException;
 
@@ -189,7 +191,8 @@ public final class Compressor implements Compression {
   @Override
   public synchronized void hurry() {
     store.endScanDelay();
-    // The time is in the future, to also cover logs that are sealed but not yet queued.
+    // Logs queued up to this time skip the compression delay. It lies in the future to include
+    // logs that are already sealed but not yet queued.
     hurriedNanos = NodeClock.monotonicNanos() + delayNanos;
     wake();
   }
@@ -338,7 +341,7 @@ public final class Compressor implements Compression {
 
   /** Records the size of a sealed log and returns the number of bytes to compress. */
   private long measure(String id) throws IOException {
-    sealedSizes.putIfAbsent(id, Optional.empty()); // first, so written() sees concurrent writes
+    sealedSizes.putIfAbsent(id, Optional.empty()); // from now on, written() reports this log
     try {
       LogCompression.Size size = files.measure(id);
       sealedSizes.put(id, Optional.of(size));
@@ -364,7 +367,7 @@ public final class Compressor implements Compression {
     if (policy.isEnabled(id)) {
       files.compress(id);
     }
-    var unused = measure(id); // what remains is damaged, or is new and will be queued again
+    var unused = measure(id); // updates the size; new files are queued separately
     synchronized (this) {
       enqueue(id, 0);
       isFailing = false;
@@ -429,7 +432,10 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** Abandons the current file and waits for the thread. An interrupt would close shared files. */
+  /**
+   * Cancels the compression in progress and waits for the thread to stop. Does not interrupt the
+   * thread, because that would close file channels that other threads use.
+   */
   void close() {
     ExecutorService running;
     synchronized (this) {

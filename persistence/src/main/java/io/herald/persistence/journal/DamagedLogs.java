@@ -93,7 +93,7 @@ final class DamagedLogs {
     return accepted.contains(persistenceId);
   }
 
-  /** Reverts {@link #accept} when a better replica becomes available. */
+  /** Reverts {@link #accept} for a damaged log, because another node now has a better replica. */
   void reject(String persistenceId) {
     accepted.remove(persistenceId);
   }

@@ -103,8 +103,8 @@ public final class DataDirectory implements AutoCloseable {
           "trash");
 
   /**
-   * How many levels below each of these directories must not contain symbolic links, because Herald
-   * deletes individual files there and would follow a link.
+   * For each subdirectory, the depth down to which symbolic links are rejected. Herald deletes
+   * files at these levels, and following a link could delete files outside the data directory.
    */
   private static final Map<String, Integer> LEVELS =
       Map.of("journal", 1, "snapshots", 1, "raft", 2);
@@ -154,7 +154,8 @@ public final class DataDirectory implements AutoCloseable {
           PrivateDirectory.create(directory);
         }
         Path path = directory.toRealPath();
-        // Checked first: closing any channel of a locked file would release this JVM's lock.
+        // Check this before opening the lock file. If this JVM already holds the lock, closing
+        // a second channel to that file would release the lock.
         if (HELD.containsKey(path)) {
           throw DataDirectoryException.locked(path, ownPid());
         }
@@ -264,12 +265,14 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Rejects a directory that is not Herald's or has a different format, without changing it.
+   * Rejects a directory that is not Herald's or has a different format, without changing it. Lists
+   * the files before reading the format file: another process may be initializing the directory,
+   * and it writes the format file first.
    *
    * @return whether the directory is new, or its first startup created nothing but the format file
    */
   private static boolean checkFormat(Path path) throws IOException {
-    List<String> used = usedNames(path); // listed first: another process may be starting up
+    List<String> used = usedNames(path);
     Optional<String> format = format(path);
     // Reject an unknown format even if the directory looks empty: a later format may store its
     // data under names that this release does not know.
@@ -319,7 +322,7 @@ public final class DataDirectory implements AutoCloseable {
   private static Optional<String> format(Path path) throws IOException {
     Path file = path.resolve(FORMAT_FILE);
     return status(file).filter(found -> found.isRegularFile() && found.size() < 16).isPresent()
-        ? Optional.of(Files.readString(file, StandardCharsets.ISO_8859_1).strip()) // never fails
+        ? Optional.of(Files.readString(file, StandardCharsets.ISO_8859_1).strip())
         : Optional.empty();
   }
 
@@ -348,7 +351,7 @@ public final class DataDirectory implements AutoCloseable {
     }
     boolean mayBeCompressed = format(path).equals(Optional.of(Integer.toString(FORMAT)));
     if (mayBeCompressed && FrameCodec.failure().isPresent()) {
-      // Otherwise every compressed file would look damaged.
+      // Without the zstd library, every compressed file would be mistaken for a damaged one.
       throw DataDirectoryException.compressed(path, FrameCodec.failure().get());
     }
   }
@@ -357,7 +360,7 @@ public final class DataDirectory implements AutoCloseable {
   private static void writeFormat(Path path, Storage storage) throws IOException {
     makeNameDurable(path, storage);
     Path format = path.resolve(FORMAT_FILE);
-    // Never truncates, because another process may be starting on the same directory.
+    // Do not truncate an existing format file: another process may be starting on this directory.
     try (Storage.File file =
         FileStatus.exists(format) ? storage.open(format) : storage.create(format)) {
       file.writeFully(StandardCharsets.US_ASCII.encode(UNCOMPRESSED_FORMAT + "\n"), 0);

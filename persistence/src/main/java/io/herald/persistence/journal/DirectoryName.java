@@ -11,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file {@code DIR/site-id}, which contains the random ID by which pipes recognize an
- * independent node.
+ * The file {@code DIR/site-id}, which contains a random ID for an independent node. Pipes, which
+ * copy messages between sites, use the ID to avoid copying a message back to its origin.
  */
 public final class DirectoryName {
   static final String FILE = "site-id";

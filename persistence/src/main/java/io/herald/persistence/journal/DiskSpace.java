@@ -51,31 +51,34 @@ public interface DiskSpace {
     }
 
     /**
-     * The space still available for dead letters. When publishes start being rejected, about one
-     * segment's worth remains, which is how far a channel must advance before anything can be
-     * deleted.
+     * The space still available for dead letters. When publishes start being rejected, there is
+     * still room for about one segment of dead letters. That lets a channel finish a whole segment,
+     * which can then be deleted to free space.
      */
     public long deadLetterBytes() {
       return freeBytes - lastBytes() / 4;
     }
 
     /**
-     * The space still available for redriven messages. Dead letters cannot use it up, because a
-     * redrive is what frees their space.
+     * The space still available for redriving dead letters to their original topic. It exceeds the
+     * space for dead letters, so that a redrive, which frees their space, still works when they
+     * fill the disk.
      */
     public long redriveBytes() {
       return freeBytes - lastBytes() / 16;
     }
 
     /**
-     * The number of bytes to free, or 0 if the reserve is intact. The target is twice the reserve,
-     * so that deletion is not triggered constantly.
+     * The number of bytes to free; 0 if the free space is at least {@code reserveBytes}. Otherwise
+     * the goal is to have twice that much free, so that deletion is not triggered again right away.
      */
     public long missingBytes() {
       return freeBytes >= reserveBytes ? 0 : 2 * reserveBytes - freeBytes;
     }
 
-    /** Whether little space is left beyond what is reserved for the progress of channels. */
+    /**
+     * Whether the space for new messages, {@link #writableBytes}, is nearly or completely used up.
+     */
     public boolean isExhausted() {
       return writableBytes() < lastBytes() / 4;
     }
@@ -137,7 +140,10 @@ public interface DiskSpace {
                 });
       }
 
-      /** Checked because writes to open files succeed even after the files have been deleted. */
+      /**
+       * Checks that the data directory still exists. Write errors would not reveal its deletion,
+       * because writes to open files still succeed.
+       */
       @Override
       public Optional<String> absence() {
         try {

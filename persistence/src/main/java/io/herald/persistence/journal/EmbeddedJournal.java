@@ -92,9 +92,10 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
   }
 
   /**
-   * The first step of an actor's recovery. Waits for the last write of the actor's previous
-   * instance, because the local store does not see a write while it is still being replicated. That
-   * write may seal the segment that the new instance would otherwise append to.
+   * Reads the highest sequence number, as the first step of an actor's recovery. First waits for
+   * any write that the actor's previous instance still has in flight, because a write is invisible
+   * locally until it is replicated. Otherwise the new instance could append to a segment that this
+   * write seals.
    */
   @Override
   public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {

@@ -44,8 +44,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private static final Logger log = LoggerFactory.getLogger(EmbeddedStore.class);
 
   /**
-   * Runs each task on a new thread. Copying blocks while it waits for another node, so it must not
-   * use the store's small thread pool.
+   * Runs each task on a new thread. Tasks such as copying a log from another node block on the
+   * network, so they must not use the store's small thread pool.
    */
   private static final Executor COPYING =
       task -> {
@@ -273,8 +273,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Logs the damage to one of the {@link #damaged} logs, once. Call this after the Raft log has
-   * been replayed: until then, a log that was deleted just before a crash appears to be lost.
+   * Logs an error for one of the {@link #damaged} logs, only the first time. Call this only after
+   * the Raft log has been replayed. Before that, a log that was deliberately deleted just before a
+   * crash would be reported as lost.
    */
   public void reportDamage(String persistenceId) {
     damaged.report(persistenceId);
@@ -551,8 +552,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Removes a slot if no change has used it. Most purged or unknown IDs are never used again, so
-   * their slots would otherwise accumulate.
+   * Removes a persistence ID's entry from {@code slots}, unless the entry has been used to change
+   * the log. Otherwise entries would accumulate for purged or unknown IDs, which are rarely used
+   * again.
    */
   private void retire(String persistenceId, LogSlot slot) {
     if (slot.retire()) {
@@ -575,7 +577,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               context.handles().forgetAll(data.journal().resolve(name));
             }
           }
-          var unused = context.before().take(persistenceId); // still set if recovery failed
+          var unused = context.before().take(persistenceId); // forget its expected length
           return Done.getInstance();
         });
   }
@@ -646,7 +648,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       if (slot.getValue().isOpen()) {
         isClean &= slot.getValue().opening().join().undoAtShutdown();
         synced.add(slot.getKey());
-      } else { // recovery or copying may still finish, too late for the final sync
+      } else { // still being recovered or copied, so the final fsync may miss this log
         synced.remove(slot.getKey());
       }
     }
@@ -692,9 +694,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * How much longer background work that visits every log should wait; zero or less if it may run.
-   * Running such work right after a cluster restart would double the time until clients are served.
-   * The delay is 2 ms for each {@linkplain #expect expected} log, up to a minute.
+   * The remaining startup delay for background work that scans every log; zero or less once it may
+   * run. Running such work right after a cluster restart would double the time until clients are
+   * served. The delay is 2 ms for each log passed to {@link #expect}, up to a minute.
    */
   public long scanDelayNanos() {
     long millis = Math.min(60_000, 2 * expectedLogs.get());
@@ -715,7 +717,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     private CompletableFuture<Done> lastWrite =
         CompletableFuture.completedFuture(Done.getInstance());
     private boolean isQueueing;
-    private boolean isUsed; // whether a change has used this slot
+    private boolean isUsed; // whether the log was written or changed via this slot
     private boolean isRetired;
 
     LogSlot(CompletableFuture<EventLog> opening, Executor executor) {
@@ -736,8 +738,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /**
-     * Retires this slot if its log is open or could not be opened, and no change has used it.
-     * Returns whether it was retired.
+     * Marks this slot for removal from the store's cache and closes its log. Does nothing if the
+     * log is still being opened or has been changed through this slot. Returns whether the slot is
+     * retired.
      */
     synchronized boolean retire() {
       if (isOpen() && !isUsed) {
@@ -749,8 +752,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /**
-     * Marks this slot as used, which prevents its retirement. Returns false if it is already
-     * retired.
+     * Marks this slot as used for a change, which keeps it in the store's cache. Returns false if
+     * the slot has already been retired from the cache.
      */
     synchronized boolean tryUse() {
       isUsed = true;
@@ -773,14 +776,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       CompletableFuture<Done> mine =
           afterWrites().thenComposeAsync(log -> submit(stage, log, batch), executor);
       lastWrite = mine;
-      // Set the flag only after lastWrite: an earlier write that completes in the meantime may call
-      // caughtUp on this thread, which would clear it.
+      // Assign lastWrite before setting isQueueing. If the previous write completed in between,
+      // its call to caughtUp would see itself as the last write and clear the flag.
       isQueueing = true;
       var unused = mine.whenComplete((done, error) -> caughtUp(mine));
       return mine;
     }
 
-    /** True if a write would be handed to its stage immediately, on the calling thread. */
+    /**
+     * Whether a write can be submitted right away, because the log is open and no write is queued.
+     */
     private boolean isIdle() {
       return isOpen() && !isQueueing;
     }

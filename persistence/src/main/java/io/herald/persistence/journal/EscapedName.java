@@ -106,7 +106,7 @@ final class EscapedName {
     } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
       return Optional.empty();
     }
-    // Any other spelling was not created by Herald.
+    // Herald did not create the directory unless escaping the ID gives exactly this name.
     String persistenceId = out.toString();
     return escape(persistenceId).equals(name) ? Optional.of(persistenceId) : Optional.empty();
   }

@@ -39,10 +39,10 @@ final class EventLog {
   private List<LogFile> files;
   private LogFile active; // if null, the next append creates a file
   private long writtenSequenceNr;
-  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // the active file's tail
+  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // only in the commit log
   private volatile long unwrittenBytes; // bytes not yet in the log file; any thread may read
 
-  // What failed writes have left to clean up; also guarded by this object's monitor.
+  // Leftovers of failed writes that must be cleaned up. Guarded by this object's monitor.
   private LogFile toTruncate; // the last file, if it still has bytes beyond its valid end
   private final List<LogFile> toDelete = new ArrayList<>(); // created by failed writes
   private final List<LogFile> shortened = new ArrayList<>(); // truncated, not yet fsynced
@@ -50,7 +50,7 @@ final class EventLog {
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
   private volatile boolean directoryDurable;
-  private volatile long journalVersion; // a version of the parent that lists this directory
+  private volatile long journalVersion; // for LogDirectories.Parent.sync of this directory
   private volatile boolean closed; // purged, or to be recovered again before its next use
   private volatile List<Long> missingFiles = List.of();
   private volatile Size listed; // the directory size that hasKeptItsSize last saw
@@ -125,8 +125,8 @@ final class EventLog {
     writeBack();
     rollIfFull(batch);
     if (active == null) {
-      // Named after the next sequence number, even if that event is rejected, so a file's name
-      // always implies the last number in the previous file.
+      // Name the file after the next expected sequence number, even if the batch starts later
+      // because an event was rejected. The name then shows where the previous file ends.
       active = new LogFile(persistenceId, directory, writtenSequenceNr + 1, indexIntervalBytes());
     }
     long end = write(batch);
@@ -164,8 +164,8 @@ final class EventLog {
   }
 
   /**
-   * Creates the next file. If the directory has files that the recovery did not find, because they
-   * were put back since, the write fails and the log is recovered again.
+   * Creates the next log file. If an operator has put files back into the directory since this log
+   * was recovered, the write fails instead, and the log is recovered again on its next use.
    */
   private FileHandles.Lease create(LogFile file) throws IOException {
     active = null;
@@ -211,9 +211,7 @@ final class EventLog {
         shortened.forEach(file -> context.sync().written(this, file));
       }
       return true;
-    } catch (
-        NoSuchFileException
-            gone) { // reported at the next startup, if the clean-shutdown marker exists
+    } catch (NoSuchFileException gone) { // the next startup reports the missing file
       return true;
     } catch (IOException e) {
       context.monitor().failed("rolling back a write to " + directory, e);
@@ -395,7 +393,8 @@ final class EventLog {
           throw new IOException("the log is being written or deleted");
         }
         undoPending();
-        // Do not seal a file without records: the next file would get the same name.
+        // Leave a file without records open. Files are named after their first sequence number,
+        // so the next file would get the same name.
         if (active != null && active.end() > LogFile.HEADER_BYTES) {
           notingDamage(this::seal);
         }
@@ -492,16 +491,16 @@ final class EventLog {
    * @return the position up to which the file is durable
    */
   long force(LogFile file) throws IOException {
-    // First make the truncations of earlier files durable. Otherwise, rolled-back writes with this
-    // file's sequence numbers could reappear after a power failure.
+    // First fsync the earlier files that were truncated to roll back a write. Otherwise a power
+    // failure could bring back those events, whose sequence numbers this file has reused.
     for (LogFile before : shortenedBefore(file)) {
       unlessDeleted(before, () -> force(before));
     }
-    synchronized (file) { // the OS reports a failure to only one of several concurrent fsyncs
+    synchronized (file) { // one fsync at a time: the OS reports an error to only one
       long end;
       int truncations;
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
-        if (file.isDiscarded()) { // do not consume the fsync error of a newer file of this name
+        if (file.isDiscarded()) { // deleted; the path may now belong to a newer file
           throw new NoSuchFileException(file.path().toString());
         } else if (file.mustBeRewritten()) {
           restore(file);
@@ -561,8 +560,9 @@ final class EventLog {
   }
 
   /**
-   * Called by a reader that has found damage. Data that no fsync has covered yet can appear
-   * damaged, because the operating system failed to write it and dropped it from its cache.
+   * Tries to repair corrupt data that a reader has found in the part of a file that has not been
+   * fsynced. The operating system may have failed to write that data and dropped it from the page
+   * cache. An fsync detects this, so that the data can be restored from the commit log.
    *
    * @return whether the file has been fsynced and, if necessary, repaired
    */
@@ -679,7 +679,7 @@ final class EventLog {
     return file.isSealed();
   }
 
-  /** Lets readers see everything up to a mark. */
+  /** Makes all events up to the given position visible to readers. */
   synchronized void publish(Mark mark) {
     View old = view;
     if (mark.sequenceNr() <= old.highestSequenceNr()) {
@@ -702,8 +702,9 @@ final class EventLog {
   }
 
   /**
-   * Creates a file's {@link LogMarker} if it needs one and is ready for it. After a failure, the
-   * next write or fsync tries again.
+   * Creates the {@link LogMarker} that records that this file must exist, once the file's directory
+   * entry is durable and its first events are committed. After a failure, the next write or fsync
+   * tries again.
    */
   private synchronized void addMarker(LogFile file) {
     if (file.needsMarker() && file.isNameDurable() && !closed && view.files().contains(file)) {
@@ -733,9 +734,9 @@ final class EventLog {
   }
 
   /**
-   * Whether writing this batch would leave a gap in a damaged replica. Such a gap would hide the
-   * loss: after a restart, the log would look complete, and replaying the Raft log could not fill
-   * the gap.
+   * Whether this replica is damaged and the batch would skip sequence numbers. Writing the batch
+   * would hide the loss of the skipped events: after a restart, the log would look complete, and
+   * replaying the Raft log could not insert them.
    */
   boolean wouldHideLoss(LogRecord.Batch batch) {
     return batch.firstSequenceNr() > view.highestSequenceNr() + 1
@@ -776,7 +777,7 @@ final class EventLog {
     missingFiles = firstSequenceNrs;
   }
 
-  /** Whether the directory has files that this log lacks. */
+  /** Whether the directory contains log files that this instance has not recovered or created. */
   boolean hasNewFiles() throws IOException {
     List<Long> found =
         FileStatus.exists(directory) ? LogFile.firstSequenceNrs(directory) : List.of();
@@ -882,9 +883,9 @@ final class EventLog {
   }
 
   /**
-   * Whether enough of a file has been deleted to roll it. An actor that retains its latest
-   * snapshots never deletes all events, so half of the file is enough; a later deletion removes the
-   * rest.
+   * Whether so many of a file's events are deleted that the log should start a new file. Half of
+   * the file is enough, because an actor that retains its latest snapshots never deletes all its
+   * events. A later deletion can then remove the old file entirely.
    */
   private boolean isMostlyDeleted(LogFile file, long deletedTo) {
     long deleted = file.end();

@@ -115,8 +115,8 @@ public final class LogBundle implements AutoCloseable {
   }
 
   /**
-   * Reads through the whole log so that the reader reports the damage. A replicated store then
-   * copies the log from another node.
+   * Reads the whole log with a {@link LogReader}, only because that class reports any damage it
+   * finds. A replicated store then copies the log from another node.
    */
   private void reportDamage(EventLog.View view) throws IOException {
     var reader = new LogReader(log, 1, view.highestSequenceNr());

@@ -20,7 +20,8 @@ import java.util.OptionalLong;
  */
 public final class LogBundleReader {
   /**
-   * How far back from its latest read position the reader may go, in bytes: the size of one frame.
+   * The maximum number of bytes by which this reader may seek backward in its source: the size of
+   * one compressed frame.
    */
   public static final int REREAD_BYTES = FrameCodec.STORED_BYTES_MAX;
 
@@ -34,7 +35,7 @@ public final class LogBundleReader {
   private final String persistenceId;
   private final long fromSequenceNr;
   private final long toSequenceNr;
-  private ByteBuffer table; // entries of the parts not yet opened; null until first read
+  private ByteBuffer table; // index entries of the unread parts; null until loaded
   private long nextPartAt;
   private CompressedFile file; // the current part
   private long salt;
@@ -44,7 +45,7 @@ public final class LogBundleReader {
   public interface Bytes {
     long size();
 
-    /** Reads a part of an index, which other readers will also need. */
+    /** Reads index data, which is worth caching because every reader of the bundle needs it. */
     void readIndex(ByteBuffer target, long position) throws IOException;
 
     /** Reads events; successive reads are mostly sequential. */
@@ -53,10 +54,10 @@ public final class LogBundleReader {
 
   /** Receives the intact records and the gaps of a damaged bundle, in order. */
   public interface Remains {
-    /** An intact record; {@code event} is null for a filler. */
+    /** Receives an intact record; {@code event} is null if it is a placeholder for lost records. */
     void intact(long sequenceNr, Object event) throws IOException;
 
-    /** Records are missing before the next intact one. */
+    /** Reports a gap: records are lost between the previous and the next intact record. */
     void damaged();
   }
 

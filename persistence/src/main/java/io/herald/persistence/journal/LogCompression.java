@@ -217,8 +217,8 @@ final class LogCompression {
   private long write(
       EventLog log, LogFile file, Storage.File original, long estimate, Path temporary)
       throws IOException {
-    // Publishes are rejected before the disk is full. Compression may use the remaining reserve,
-    // but leaves half of it for the cursors.
+    // Require twice the estimated size to be free. Compression may use the space reserved after
+    // publishes are rejected, but must leave half of it for writing channel cursors.
     if (DiskSpace.of(temporary.getParent()).freeBytes() < 2 * estimate) {
       throw new IOException("the disk has no space for a temporary file");
     }

@@ -22,8 +22,8 @@ final class LogDirectories {
   /** Creates the directory for a persistence ID, including the ID file if the ID is long. */
   static void create(Storage storage, Path directory, String persistenceId) throws IOException {
     if (!EscapedName.isAbbreviated(directory.getFileName().toString())) {
-      // Does not create the parents: if they are missing, so are the messages, and the write must
-      // fail.
+      // Do not create missing parent directories. If they are gone, the stored messages are
+      // gone too, and the write must fail.
       if (!FileStatus.isDirectory(directory)) {
         Files.createDirectory(directory);
       }
@@ -58,7 +58,7 @@ final class LogDirectories {
    * created before it. Each new entry increments a version. Thread-safe.
    */
   static final class Parent {
-    private final AtomicLong version = new AtomicLong(1); // old entries may not be durable yet
+    private final AtomicLong version = new AtomicLong(1); // above durableVersion at first
     private final AtomicLong durableVersion = new AtomicLong();
 
     /** Call this after creating an entry. Returns the first version that includes the entry. */

@@ -89,8 +89,9 @@ final class LogFile {
   }
 
   /**
-   * A per-file salt. It is derived rather than random, because a random salt would have to be
-   * stored in the file, where it could be damaged.
+   * The per-file value that is mixed into record header checksums. It is computed from the
+   * persistence ID and the file name. A random salt would have to be stored in the file, where it
+   * could be damaged.
    */
   static long salt(String persistenceId, long firstSequenceNr) {
     long mixed = firstSequenceNr * 0x9E3779B97F4A7C15L;
@@ -105,7 +106,7 @@ final class LogFile {
     target.putLong(MAGIC).putInt(VERSION).putInt(incarnation);
   }
 
-  /** The incarnation with which a file was created; empty if its header is invalid. */
+  /** The random ID (incarnation) in a log file's header; empty if the header is invalid. */
   static OptionalInt incarnationOf(Storage.File file) throws IOException {
     var header = ByteBuffer.allocate(HEADER_BYTES);
     boolean isIntact =
@@ -161,7 +162,7 @@ final class LogFile {
     return header != null && header.sequenceNr() == entry.sequenceNr();
   }
 
-  /** The position after the last record, published or not. */
+  /** The position after the last record, including records not yet visible to readers. */
   long end() {
     return end;
   }
@@ -189,11 +190,11 @@ final class LogFile {
   }
 
   /**
-   * Records a successful fsync.
+   * Records a successful fsync. Returns false and records nothing if the file has been truncated
+   * since the fsync started, because its end may now contain different data that was not synced.
    *
    * @param position the end of the file when the fsync started
-   * @param truncationsBefore {@link #truncations} at that time; if it has changed, the end of the
-   *     file may have different content and this method returns false
+   * @param truncationsBefore {@link #truncations} when the fsync started
    */
   boolean markDurable(long position, int truncationsBefore) {
     if (truncations == truncationsBefore) {
@@ -388,14 +389,14 @@ final class LogFile {
       return onDiskOnly;
     }
 
-    /** True if some entries are not yet in the sidecar. */
+    /** Whether the index file on disk is out of date for the records below {@code durableEnd}. */
     synchronized boolean hasUnflushed(long durableEnd) {
       return sidecarIsWrong || (flushed < size && positions[flushed] < durableEnd);
     }
 
     /**
-     * Appends entries to the sidecar, but only those of durable records, so that the sidecar never
-     * refers to a record that a crash has lost.
+     * Appends new entries to the index file on disk (the sidecar). Writes only the entries of
+     * fsynced records, so that the index never refers to a record that was lost in a crash.
      */
     synchronized void flush(Storage storage, Path sidecar, long durableEnd) throws IOException {
       if (onDiskOnly) {
@@ -426,9 +427,9 @@ final class LogFile {
     }
 
     /**
-     * Reads the sidecar up to its first invalid entry.
+     * Reads the index file (the sidecar) up to its first invalid entry.
      *
-     * @return false if there is no usable sidecar
+     * @return false if the index file is missing or unusable
      */
     synchronized boolean load(Storage storage, Path sidecar) throws IOException {
       ByteBuffer bytes;

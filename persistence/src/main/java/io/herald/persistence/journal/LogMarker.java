@@ -57,7 +57,7 @@ final class LogMarker {
         .toList();
   }
 
-  /** The marker of the file that begins with this event. */
+  /** The path of the marker for the log file that starts at this sequence number. */
   static Path path(DataDirectory data, String persistenceId, long firstSequenceNr) {
     return LogFile.sibling(
         directory(data, persistenceId).resolve(LogFile.name(firstSequenceNr)), SUFFIX);

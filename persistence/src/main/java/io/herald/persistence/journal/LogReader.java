@@ -63,7 +63,7 @@ final class LogReader {
   boolean read(Sink sink) throws IOException {
     log.checkIsComplete();
     boolean hasMore = readChunk(sink);
-    log.checkIsComplete(); // an incomplete replica must not look like the end of the log
+    log.checkIsComplete(); // damage found by this read must fail it, not end it
     return hasMore;
   }
 
@@ -127,7 +127,7 @@ final class LogReader {
   private LogFile.SparseIndex.Entry indexed(long sequenceNr) throws IOException {
     if (!file.index().isOnDiskOnly()) {
       LogFile.SparseIndex.Entry entry = file.index().floor(sequenceNr);
-      // If the background sync has just released the in-memory index, use the sidecar below.
+      // If the background sync has just freed the in-memory index, read the index file instead.
       if (entry != null || !file.index().isOnDiskOnly()) {
         return entry;
       }
@@ -226,7 +226,8 @@ final class LogReader {
 
   private void scan(Storage.File target, long limit, Sink sink) throws IOException {
     int chunkBytes = context.settings().readChunkBytes();
-    // Slightly less than one window. A record that crosses the limit is read with the next chunk.
+    // Stop at 3/4 of the scanner's read buffer, so that the last record usually still fits in it.
+    // The next call continues from there.
     long until = position + chunkBytes - chunkBytes / 4;
     var scanner =
         new RecordScanner(target, file.salt(), position, limit, lastSequenceNr, chunkBytes);
@@ -285,7 +286,7 @@ final class LogReader {
   private void report(RepairReport damage) throws IOException {
     log.checkIsComplete();
     context.repairs().add(damage);
-    log.checkIsComplete(); // fails if other nodes have the lost events
+    log.checkIsComplete(); // now fails in a replicated store, which repairs the log
   }
 
   /** Receives the records from a {@link LogReader}. */

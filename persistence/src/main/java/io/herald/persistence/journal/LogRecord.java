@@ -324,7 +324,7 @@ final class LogRecord {
     }
 
     private static int checksum(ByteBuffer bytes, int start, long salt) {
-      // CRC32C has no seed; mixing the salt into the result is equivalent for our purpose.
+      // CRC32C takes no seed, so XOR the file's salt into the result instead.
       return crc32c(bytes.duplicate().position(start).limit(start + CHECKED_BYTES))
           ^ Long.hashCode(salt);
     }

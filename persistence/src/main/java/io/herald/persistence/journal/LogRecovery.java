@@ -31,7 +31,7 @@ record LogRecovery(
       return log;
     } catch (IOException e) {
       if (expected > 0) {
-        context.before().expect(persistenceId, expected); // restored for the next attempt
+        context.before().expect(persistenceId, expected); // undoes take(), for a retry
       }
       context.damaged().add(persistenceId, expected, FileErrors.describe(e));
       throw e;
@@ -66,8 +66,9 @@ record LogRecovery(
   }
 
   /**
-   * Records the files that have a marker but are missing. Reports only a missing end of the log,
-   * because other gaps are detected from the file names.
+   * Records which log files are missing although a {@link LogMarker} says that they must exist.
+   * Reports a loss only if files are missing at the end of the log. Earlier gaps are detected
+   * elsewhere, from the sequence numbers in the file names.
    */
   private void noteMissingFiles(EventLog log, List<LogFile> files) throws IOException {
     List<Long> missing = new ArrayList<>(LogMarker.markedFiles(context, persistenceId));
@@ -107,10 +108,10 @@ record LogRecovery(
   }
 
   /**
-   * Fsyncs the last events, which may be only in the page cache after a crash. Otherwise a later
-   * power failure could lose events that an actor has already recovered. The interrupted write may
-   * have touched the last two files. An fsync may have failed before the crash, so everything that
-   * the index does not cover is rewritten.
+   * After a crash, fsyncs the last two log files, which an interrupted write may have touched.
+   * Their events may be only in the page cache, so a later power failure could lose events that an
+   * actor has already replayed. The unindexed end of the last file is rewritten first, because an
+   * fsync before the crash may have failed and left its pages marked as clean.
    */
   private void makeDurable(EventLog log, List<LogFile> files) throws IOException {
     boolean isForced = context.settings().durability() == Durability.POWER;
@@ -160,7 +161,7 @@ record LogRecovery(
    */
   private final class TailRecovery {
     private final LogFile file;
-    private final List<RepairReport> damage = new ArrayList<>(); // no intact write after it yet
+    private final List<RepairReport> damage = new ArrayList<>(); // since the last intact write
     private final List<RepairReport> isolated = new ArrayList<>();
 
     private long keptEnd;
@@ -191,7 +192,8 @@ record LogRecovery(
           repairHeader(target, bytes);
         }
         long promised = startFromIndex(target, bytes);
-        // Without an index entry, nothing shows that an fsync of the header has ever succeeded.
+        // Only fsynced records are indexed, so the file is durable up to its last index entry.
+        // Without an entry, not even the file header is known to be durable.
         long durableTo = keptEnd == LogFile.HEADER_BYTES ? 0 : keptEnd;
         long highestSeen = scan(target, bytes);
         if (bytes > keptEnd) {
@@ -203,7 +205,8 @@ record LogRecovery(
           fillIsolated(target);
         }
         if (promised > highestSeen) {
-          // The index is sparse: more records may have followed the last indexed one.
+          // The index lists a record that the file lacks. How many records were lost is unknown,
+          // because the index does not list every record.
           report(RepairReport.Kind.MISSING_BYTES, keptEnd, 0, 0);
         }
         file.end(keptEnd);
@@ -234,8 +237,8 @@ record LogRecovery(
       if (bytes > LogFile.HEADER_BYTES) {
         report(RepairReport.Kind.CORRUPT_FILE_HEADER, 0, LogFile.HEADER_BYTES, keptSequenceNr);
       } else {
-        // This includes an empty file, because the header is written together with the first
-        // records.
+        // A file without records, even an empty one, is a torn write, because the header is
+        // written together with the first records.
         report(RepairReport.Kind.TORN_TAIL, 0, bytes, 0);
       }
       var header = ByteBuffer.allocate(LogFile.HEADER_BYTES);
@@ -300,8 +303,8 @@ record LogRecovery(
     }
 
     /**
-     * Called after a complete atomic write. Any damage before it is not at the tail and is left in
-     * place.
+     * Moves the recovered end of the file past a complete atomic write. Any damage before that
+     * write is not a torn tail, so it is reported instead of being truncated.
      */
     private void keep(RecordScanner scanner) {
       damage.forEach(context.repairs()::add);
@@ -313,7 +316,7 @@ record LogRecovery(
 
     private void report(RepairReport.Kind kind, long position, long bytes, long to) {
       if (context.isReplicated()) {
-        return; // writes that were not durable yet will be replayed
+        return; // nothing is lost: the Raft log will replay these writes
       }
       long from = keptSequenceNr + 1;
       context

@@ -67,7 +67,7 @@ final class RecordScanner {
     return header.isIntact(window.bytes(), bodyAt);
   }
 
-  /** The body after {@link #isBodyIntact()}, from the manifest to the end of the payload. */
+  /** The current record's body, without its header. Call {@link #isBodyIntact()} first. */
   ByteBuffer body() {
     return window.bytes().duplicate().position(bodyAt).limit(bodyAt + header.bodyBytes());
   }
@@ -198,9 +198,9 @@ final class RecordScanner {
       window = next.isDirect() && window.isDirect() ? own.compact() : next.clear().put(window);
       start = position;
       int wanted = (int) Math.min(Math.max(bytes, windowBytes), limit - position);
-      // Read in steps, because the JDK fills a heap buffer through a native buffer as large as the
-      // read. Stop once there are enough bytes: a compressed file returns one frame at a time, and
-      // the next frame may not be needed.
+      // Limit the size of each read, because the JDK allocates an equally large native buffer to
+      // fill a heap buffer. Stop once the requested bytes are loaded, so that a compressed file
+      // does not decompress a frame that may not be needed.
       while (window.position() < bytes) {
         window.limit(Math.min(wanted, window.position() + STEP_BYTES));
         int before = window.position();

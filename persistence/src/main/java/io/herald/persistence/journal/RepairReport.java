@@ -71,7 +71,7 @@ public record RepairReport(
         Kind.CORRUPT_RECORD, persistenceId, file, at, bytes, from, Math.max(from, to));
   }
 
-  /** Reports damage to a part of a {@link CompressedFile} that is stored twice. */
+  /** Reports damage to one of the two copies of a {@link CompressedFile}'s summary or index. */
   static RepairReport corruptIndex(String persistenceId, Path file) {
     return new RepairReport(Kind.CORRUPT_FILE_HEADER, persistenceId, file, 0, 0, 0, 0);
   }

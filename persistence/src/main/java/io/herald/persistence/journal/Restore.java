@@ -96,7 +96,8 @@ public final class Restore {
         DISK.syncDirectory(data.path());
       } catch (IOException | RuntimeException failure) {
         deleteData(data);
-        // In this order, a crash leaves a directory that is either empty or marked as incomplete.
+        // Delete these files last and in this order, so that a crash during the cleanup leaves
+        // the directory either empty or marked as an incomplete restore.
         for (Path last :
             List.of(mark, data.path().resolve(DataDirectory.LOCK), data.formatFile())) {
           DISK.syncDirectory(data.path());

@@ -35,8 +35,7 @@ public final class RestoreMark {
     try {
       long marked = Files.getLastModifiedTime(file).toMillis();
       long now = NodeClock.millis();
-      if (NodeClock.isFuture(
-          marked, now)) { // otherwise every topic would appear older than the restore
+      if (NodeClock.isFuture(marked, now)) { // a future time would make new topics look restored
         Files.setLastModifiedTime(file, FileTime.fromMillis(now));
         return now;
       }

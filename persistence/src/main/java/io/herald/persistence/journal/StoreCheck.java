@@ -53,8 +53,8 @@ public final class StoreCheck {
       long waitingBatches) {}
 
   /**
-   * Interprets some of the events to determine which other logs must exist. Receives the snapshots
-   * of a persistence ID first, then its events, each in order.
+   * Decodes selected logs, such as manifests, to determine which other logs must exist. For each
+   * persistence ID, it receives the snapshots first and then the events, each in order.
    */
   public interface Contents {
     /** Whether to read the events of this persistence ID. */
@@ -210,8 +210,8 @@ public final class StoreCheck {
       long expected = deletedTo() + 1;
       long last = firsts.isEmpty() ? expectedSequenceNr : firsts.get(0) - 1;
       if (expected > 0 && last >= expected) {
-        // Whole files are missing: the first file after the deleted events starts too late or does
-        // not exist.
+        // Whole files are missing: the log has no files, or there is a gap between the deleted
+        // events and its first file.
         report(RepairReport.missingFile(persistenceId, directory, expected - 1, last));
       }
       for (int i = 0; i < firsts.size(); i++) {
@@ -265,7 +265,7 @@ public final class StoreCheck {
         report(RepairReport.corruptIndex(persistenceId, file.path()));
       }
       long next = nextFirst == 0 ? source.summary().lastSequenceNr() + 1 : nextFirst;
-      scan(file, source, source.bytes(), next); // a compressed file has no torn tail
+      scan(file, source, source.bytes(), next); // next is never 0, so no torn tail is reported
     }
 
     private void scan(LogFile file, Storage.File source, long size, long nextFirst)

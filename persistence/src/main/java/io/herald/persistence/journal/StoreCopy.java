@@ -23,8 +23,8 @@ import java.util.stream.Stream;
  */
 public final class StoreCopy {
   /**
-   * The size limit of a transfer's first page. A page ends with the change that makes it reach its
-   * limit.
+   * The size limit of the first page of a transfer to another replica. Changes are never split, so
+   * the last change in a page may exceed the limit.
    */
   public static final int PAGE_BYTES = 2 << 20;
 
@@ -139,9 +139,10 @@ public final class StoreCopy {
   }
 
   /**
-   * Reads up to {@code pageBytes} of an offered file, which the receiver must check.
+   * Reads up to {@code pageBytes} of the compressed file that a {@link FileOffer} describes. The
+   * receiving node must verify the file's checksums.
    *
-   * @param first see {@link FileOffer}, also for {@code end}
+   * @param first the offer's first sequence number; {@code end} also comes from the offer
    * @return no bytes if the file has been deleted since the offer
    */
   public static ByteBuffer readFile(
@@ -150,7 +151,8 @@ public final class StoreCopy {
     EventLog log = open(store, end.persistenceId());
     try (Storage.File file =
         log.context().storage().open(log.directory().resolve(LogFile.name(first)))) {
-      // Check after opening the file, because a log that is purged and re-created reuses the name.
+      // Verify that this is still the offered file, because a purged and re-created log reuses
+      // file names. Do so after opening it, so that it cannot be replaced after the check.
       boolean isSame = fingerprint(log, end.highest()) == end.fingerprint();
       long left = isSame ? Math.max(0, file.bytes() - offset) : 0;
       var part = ByteBuffer.allocate((int) Math.min(pageBytes, left));
@@ -186,8 +188,8 @@ public final class StoreCopy {
   }
 
   /**
-   * The first compressed file that contains only events that are not deleted and that the other
-   * replica lacks.
+   * Finds the first compressed file that can be sent whole to the other replica: that replica has
+   * none of the file's events, and none of them has been deleted here.
    */
   private static Optional<FileOffer> nextFile(Position theirs, EventLog log) throws IOException {
     EventLog.View view = log.view();
@@ -228,10 +230,10 @@ public final class StoreCopy {
   }
 
   /**
-   * Whether the other replica's log is a prefix of this store's log. Events that this store has
-   * deleted are not checked, because the replica will also delete them. If the replica has deleted
-   * more than this store, it has replayed a deletion from before the log was purged, so it has
-   * diverged.
+   * Whether the other replica's log is a prefix of the local log. Events that were deleted locally
+   * are not compared, because the other replica will delete them too. If the other replica has
+   * deleted more events than the local log, the result is false: it has replayed a deletion that
+   * was meant for an earlier, purged log with the same ID.
    */
   private static boolean isPrefix(Position theirs, EventLog log) throws IOException {
     long deletedTo = log.view().deletedTo();
@@ -272,8 +274,8 @@ public final class StoreCopy {
   }
 
   /**
-   * Adds the snapshots that the replica is missing, then deletes those that this store no longer
-   * has.
+   * Adds changes to the page that make the other replica's snapshots match the local ones: first
+   * saves for the snapshots that it lacks, then deletions for those that no longer exist here.
    */
   private Position addSnapshots(Position theirs) throws IOException {
     String id = theirs.persistenceId();
@@ -315,8 +317,9 @@ public final class StoreCopy {
     long deletedTo = log.view().deletedTo();
     var events = new Events(theirs);
     if (theirs.highest() < deletedTo) {
-      // The filler keeps the deleted sequence numbers from being reused. It shares an atomic write
-      // with the following events, because the deletion may have ended inside an atomic write.
+      // The other replica lacks events that are already deleted here. Send a placeholder record
+      // (a filler) instead, so that it does not reuse their sequence numbers. The filler joins the
+      // next events' atomic write, because the deletion may have removed the start of that write.
       events.write.add(filler(deletedTo));
     }
     var reader = new LogReader(log, theirs.highest() + 1, to);

@@ -28,8 +28,8 @@ final class StoreMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StoreMonitor.class);
 
   /**
-   * An operation that takes this long counts as a stall. No operation does on a disk that is merely
-   * busy.
+   * A disk operation that takes this long counts as a stall. A disk that is merely busy responds
+   * sooner.
    */
   private static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
@@ -126,7 +126,7 @@ final class StoreMonitor implements AutoCloseable {
     Operation before = stalled;
     Operation oldest =
         running.values().stream()
-            .filter(seen::contains) // seen twice, to rule out a pause of the whole process
+            .filter(seen::contains) // in two checks, so a JVM pause is not a stall
             .filter(operation -> now - operation.begun() >= STALL_THRESHOLD.toNanos())
             .max(Comparator.comparingLong(operation -> now - operation.begun()))
             .orElse(null);

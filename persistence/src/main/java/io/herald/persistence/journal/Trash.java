@@ -37,8 +37,9 @@ record Trash(
       if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
           && FileStatus.isRegularFile(intent, LinkOption.NOFOLLOW_LINKS)) {
         String name = Files.readString(intent, StandardCharsets.US_ASCII);
-        // Ignore an incomplete intent file, because nothing has been moved yet. Also ignore one
-        // that contains a path, which could lead out of the data directory.
+        // The intent file names the log to purge. Ignore the file if it is incomplete, because
+        // then no directory has been moved yet. Also ignore it if the name is a path, which could
+        // lead outside the data directory.
         if (name.matches("(?!\\.+\n)[^/\\s\0]+\n")) {
           log.info("Finishing an interrupted deletion: {}", name.strip());
           move(entry, name.strip());
@@ -86,8 +87,9 @@ record Trash(
     boolean hasAllEvents =
         FileStatus.exists(journal) && !FileStatus.exists(journal.resolve(DeletionMark.FILE));
     if (hasAllEvents && FileStatus.exists(snapshots)) {
-      // The snapshots are not essential, so delete them first. That avoids the intent file, which
-      // could not be written on a full disk.
+      // The log still has all its events, so it stays valid without its snapshots. Delete them
+      // first: the one remaining directory can then be removed atomically without writing an
+      // intent file, which would fail on a full disk.
       PrivateDirectory.delete(snapshots);
       storage.syncDirectory(data.snapshots());
     }
@@ -119,8 +121,9 @@ record Trash(
   }
 
   /**
-   * Rolls back a failed removal. The intent file must be deleted, because the name remains in use
-   * and a later startup would otherwise delete new data.
+   * Rolls back a failed purge by moving the log's directories back from the trash. Also deletes the
+   * intent file that records the purge. Otherwise the next startup would complete the purge and
+   * delete data written in the meantime.
    */
   private void undo(Path entry, String name, IOException cause) {
     try {
@@ -141,7 +144,8 @@ record Trash(
     moveIfPresent(data.snapshots().resolve(name), entry.resolve("snapshots"));
     storage.syncDirectory(data.journal());
     storage.syncDirectory(data.snapshots());
-    // From here on, the name may be reused, so a later startup must not purge it.
+    // Durably delete the record of this purge. A new log may now reuse the name, and the next
+    // startup must not purge that log.
     Files.delete(entry.resolve(INTENT));
     storage.syncDirectory(entry);
   }

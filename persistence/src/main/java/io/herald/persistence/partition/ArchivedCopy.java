@@ -19,8 +19,8 @@ import io.herald.persistence.cursor.OffsetRanges;
 public record ArchivedCopy(
     long owner, long attempt, long bytes, boolean isEvicted, int archiveId, Loss loss) {
   /**
-   * The largest archive ID. It fits in three bytes, because a snapshot stores it for each segment
-   * and must fit in a Raft entry.
+   * The largest archive ID. It is limited to three encoded bytes, because a manifest snapshot
+   * stores the ID for every segment and must fit in one Raft entry.
    */
   public static final int ARCHIVE_ID_MAX = (1 << 20) - 1;
 
@@ -83,7 +83,8 @@ public record ArchivedCopy(
   }
 
   /**
-   * A copy that refers to another archive object, and keeps this copy's eviction state and loss.
+   * Returns this record with the location and size of another archive object. The eviction flag and
+   * the recorded loss are unchanged.
    */
   public ArchivedCopy movedTo(ArchivedCopy object) {
     return new ArchivedCopy(

@@ -32,7 +32,10 @@ public final class KeyLog {
   private final int from;
   private final int to;
 
-  /** The array shared by logs derived from one another. Only the longest log appends to it. */
+  /**
+   * The backing array that a KeyLog shares with those derived from it. Only a KeyLog that ends at
+   * {@code used} appends in place; any other copies the array first.
+   */
   private static final class Shared {
     final long[] longs;
     int used;

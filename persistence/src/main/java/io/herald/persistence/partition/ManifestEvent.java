@@ -26,8 +26,8 @@ public sealed interface ManifestEvent {
       implements ManifestEvent {}
 
   /**
-   * The unexpired deduplication keys of messages in sealed segments. Replaces the keys from the
-   * previous event of this type.
+   * Stores the unexpired deduplication keys of all messages in sealed segments. Each such event
+   * replaces the previously stored keys.
    */
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
 

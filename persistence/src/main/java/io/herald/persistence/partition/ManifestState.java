@@ -69,12 +69,15 @@ public record ManifestState(
           Map.of());
 
   /**
-   * The number of newest segments that keep their full index, which takes 4 KiB of heap per 64 MiB
-   * of messages. With full indexes, a snapshot of 10,000 segments would not fit in a Raft entry.
+   * Only this many of the newest segments keep their full offset index, which takes 4 KiB of heap
+   * per 64 MiB of messages. Older segments get a coarser index; otherwise a manifest snapshot with
+   * 10,000 segments would not fit in a Raft entry.
    */
   private static final int FULLY_INDEXED_SEGMENTS = 1024;
 
-  /** The number of frame bytes between the index entries of older segments. */
+  /**
+   * The number of message bytes between two entries in the coarse offset index of an old segment.
+   */
   private static final long COARSE_INDEX_BYTES = 8L << 20;
 
   public boolean exists() {
@@ -166,7 +169,7 @@ public record ManifestState(
           replaced,
           everSealedBytes,
           all,
-          0, // the topic may have been restored to an earlier revision
+          0, // reset the revision: the restored topic may have an older one
           isUncompressed,
           closed);
     }

@@ -43,7 +43,10 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }
 
-  /** The persistence ID that marks a deleted partition, for the archive and for recoveries. */
+  /**
+   * The persistence ID of the partition's tombstone, which tells the archive and recoveries that
+   * the partition was deleted.
+   */
   public String tombstonePersistenceId() {
     return TOMBSTONE + suffix();
   }

@@ -106,7 +106,8 @@ public record Segment(
   }
 
   /**
-   * An upper bound on the number of messages in one event, because no event spans an index entry.
+   * An upper bound on the number of messages in one stored batch of this segment. Every index entry
+   * points to the start of a batch, so no batch is larger than the widest gap between two entries.
    */
   public long eventMessagesMax() {
     long most = 0;

@@ -72,7 +72,7 @@ public record SegmentState(
         batch.metadata().keys().isEmpty() ? keys : keys.with(batch));
   }
 
-  /** This state without the keys of messages below an offset. */
+  /** A copy of this state without the deduplication keys of messages below {@code offset}. */
   public SegmentState withKeysFrom(long offset) {
     return new SegmentState(
         nextOffset, bytes, lastSequenceNr, index, unindexedBytes, lostMessages, keys.from(offset));
@@ -91,7 +91,8 @@ public record SegmentState(
   public record MessagesAppended(MessageBatch batch) {
     /**
      * The maximum number of bytes that frame headers and due times may add to the message bodies in
-     * an event. Above this limit, the event is packed.
+     * an event. Above this limit, the event is stored in the packed format, which omits the frame
+     * headers.
      */
     public static final int FRAMING_BYTES_MAX = 2 << 20;
 
@@ -109,7 +110,7 @@ public record SegmentState(
     public static long bytesMax(int count, int bodyBytes, Deferrals deferrals, Headers headers) {
       long framing = framingBytes(count, deferrals);
       if (framing > FRAMING_BYTES_MAX) {
-        long lengths = count + Math.min(bodyBytes / 128, 3L * count); // varints
+        long lengths = count + Math.min(bodyBytes / 128, 3L * count); // length varints
         framing = lengths + (long) DEFERRAL_BYTES * PackedMessages.runCount(deferrals);
       }
       long headerBytes = 0;

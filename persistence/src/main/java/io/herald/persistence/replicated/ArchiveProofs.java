@@ -12,8 +12,8 @@ import java.util.Map;
  */
 final class ArchiveProofs {
   /**
-   * A node that has not responded for this long counts as down, and evictions no longer wait for
-   * its proof. As with a write, the quorum of responding nodes is sufficient.
+   * A node that has not responded for this long counts as down. Segments may then be evicted
+   * without that node's proof that it can read the archive, just as a write needs only a quorum.
    */
   static final Duration DOWN_AFTER = Duration.ofSeconds(20);
 
@@ -26,7 +26,8 @@ final class ArchiveProofs {
   }
 
   /**
-   * The proofs of the given nodes that are not down. A new node's proof is empty until it reports.
+   * The latest archive proof of each of the given nodes, except for nodes that are down. A node
+   * that has not reported yet has an empty proof.
    */
   synchronized Map<Endpoint, String> of(Collection<Endpoint> nodes, long nanos) {
     reports.keySet().retainAll(nodes);

@@ -19,7 +19,7 @@ final class Contacts {
 
   private final UnstableLinks links = new UnstableLinks();
 
-  /** The nodes that responded to their last request on the Raft port. */
+  /** Supplies the status of each node that responded to its latest poll on the Raft port. */
   private final Supplier<Map<Endpoint, NodeStatus>> statuses;
 
   private volatile boolean isStarting = true;
@@ -73,7 +73,10 @@ final class Contacts {
     return unstable;
   }
 
-  /** Whether other nodes have contacts, but this one reaches them only on the Raft port. */
+  /**
+   * Whether this node reaches no node on the cluster port, although nodes that it reaches on the
+   * Raft port report that they have working connections to others.
+   */
   boolean isClusterPortCutOff() {
     return reachable.get().isEmpty() && reported().values().stream().anyMatch(count -> count > 0);
   }

@@ -60,7 +60,10 @@ final class Controller {
     return !members.groups().isEmpty() && group().leadingTerm() > 0;
   }
 
-  /** The controller's next plan, excluding rebalancing. Works on any node, and does not block. */
+  /**
+   * The replica assignment that the controller would choose next, excluding rebalancing. Works on
+   * any node, and does not block.
+   */
   Placement.Plan plan(Survey all) {
     return plan(all, false);
   }
@@ -102,8 +105,9 @@ final class Controller {
   }
 
   /**
-   * Records the leader term, which must happen before the map is read. In a new term, it first
-   * polls all nodes, because a node that is not the controller polls most of them only rarely.
+   * Records the Raft term in which this node leads the metadata group. Call this before reading the
+   * cluster map. In a new term, it first polls all nodes, because this node polled most of them
+   * only rarely before it became the controller.
    */
   private void begin() throws IOException {
     long now = group().leadingTerm();

@@ -42,7 +42,10 @@ final class FsyncTimer<L> {
     this.sleep = sleep;
   }
 
-  /** Takes a sample, or continues the last one. Returns the longest recent wait in milliseconds. */
+  /**
+   * Measures how long the logs' unsynced entries wait for an fsync, or continues the previous
+   * measurement if its fsync is still pending. Returns the longest recent wait in milliseconds.
+   */
   long sample(Collection<L> logs) {
     if (isWaiting()) {
       recentMillis[latest] += INTERVAL_MILLIS;

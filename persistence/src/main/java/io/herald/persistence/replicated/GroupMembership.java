@@ -129,7 +129,8 @@ record GroupMembership(
   }
 
   /**
-   * Whether a recovery is restarting a group on a live node, which will soon report its replica.
+   * Whether a recovery is restarting the group from a single replica on a live node. That node will
+   * soon report the new replica in its status.
    */
   private boolean isRestarting(LocalReplica group) {
     ClusterMap.Group latest = identity.map().group(group.number());
@@ -196,8 +197,8 @@ record GroupMembership(
           group.succeed();
         }
         DiskIdentity own = identity.current();
-        // Keep the replica if this disk was declared lost: it may have the only copy
-        // of the newest entries.
+        // Delete the Raft log of a group that a recovery has replaced, unless this disk
+        // was declared lost: it may then have the only copy of the newest entries.
         if (own.superseded(group.number()) && own.rejection().isEmpty() && !group.isJoined()) {
           Detachment.release(store, settings.directory(), identity, group.number());
         }

@@ -33,8 +33,8 @@ final class LeaderMonitor {
   private static final long STALLED_MILLIS = 2000;
 
   /**
-   * A slow node remains marked as slow for this many rounds, because good measurements may only
-   * mean that it is idle.
+   * A slow node remains marked as slow for this many one-second rounds after its last bad
+   * measurement, because good measurements may only mean that the node is now idle.
    */
   private static final int RECOVERY_ROUNDS = 60;
 
@@ -113,8 +113,8 @@ final class LeaderMonitor {
   }
 
   /**
-   * Compares this node with a group's other members, and transfers leadership if one is clearly
-   * better. Returns what the other nodes must measure for the next round.
+   * Compares this node with a group's other members, and transfers leadership if a member is
+   * clearly better. Returns which latency probes the other nodes must run for the next comparison.
    */
   private Request rank(LocalReplica replica, Map<Endpoint, Standing> standings, long fsyncMillis) {
     Group group = byNumber.computeIfAbsent(replica.number(), first -> new Group());

@@ -19,20 +19,22 @@ import java.util.OptionalLong;
  */
 final class LeaderRanking {
   /**
-   * The consecutive rounds in which a member must be better. This is longer than a periodic sync of
-   * the store, and longer than it takes all nodes to notice a failure.
+   * The number of consecutive one-second rounds in which a member must outrank the leader before
+   * leadership moves. This outlasts a periodic sync of the store, and the time that all nodes need
+   * to notice a failure.
    */
   static final int ROUNDS_MIN = 6;
 
   /**
-   * A node that is still loading its topics waits this many times as long, because the next leader
-   * would have to load them too.
+   * Multiplies {@code ROUNDS_MIN} while this node is still loading its topics, because a transfer
+   * would force the next leader to load them again.
    */
   private static final int LOADING_FACTOR = 3;
 
   /**
-   * A member counts as faster only if it wins by this factor plus {@code SLOWER_MILLIS}, because a
-   * transfer restarts the group's topics.
+   * A member counts as faster only if the other's commit time exceeds this multiple of its own by
+   * more than {@code SLOWER_MILLIS}. The margin is large because a transfer restarts the group's
+   * topics.
    */
   private static final int SLOWER_FACTOR = 3;
 

@@ -67,7 +67,7 @@ final class LeaderRules {
     return ownership != null;
   }
 
-  /** Whether topics of an earlier ownership may still be running. */
+  /** Whether topics that this node started during its previous leadership may still be running. */
   boolean isStopping() {
     return !stopped.isDone();
   }
@@ -117,7 +117,8 @@ final class LeaderRules {
         .whenCompleteAsync(
             (hasMoved, failure) -> {
               isTransferring = false;
-              // This node may have been elected again before the result arrived.
+              // After a successful transfer, this node is no longer the leader (epoch 0),
+              // unless it has already been reelected in a newer epoch.
               update(failure == null && hasMoved && epoch == transferredEpoch ? 0 : epoch);
             },
             thread);

@@ -29,7 +29,8 @@ record LeaderTransfers(
     if (fitness != Fitness.FIT
         && group.hasLedFor(isStarting ? StartupProgress.BALANCING_NANOS_MAX : 0)) {
       String reason = group.handicap();
-      // Only an unfit node accepts a slow successor, or two slow nodes would take turns.
+      // Only an unfit node may transfer to a slow member. Otherwise, two slow nodes
+      // would pass the leadership back and forth.
       var unused = connections.async(() -> resign(replica, fitness == Fitness.UNFIT, reason));
     }
   }

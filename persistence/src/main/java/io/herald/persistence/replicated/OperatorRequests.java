@@ -63,7 +63,10 @@ record OperatorRequests(
     CANCEL_REMOVAL
   }
 
-  /** Only {@code LIST_TOPICS} has a group, and only a removal and its cancellation have a disk. */
+  /**
+   * An operator's request. {@code group} is used only by {@code LIST_TOPICS}, and {@code disk} only
+   * by {@code REMOVE} and {@code CANCEL_REMOVAL}.
+   */
   record Request(Kind kind, List<Endpoint> nodes, int group, Optional<RaftMember> disk) {
     Request(Kind kind, List<Endpoint> nodes, int group) {
       this(kind, nodes, group, Optional.empty());
@@ -131,7 +134,8 @@ record OperatorRequests(
   }
 
   /**
-   * See {@link Replicas#recover}. Also works on a node that is waiting to join, which forwards it.
+   * See {@link Replicas#recover}. A node that is still waiting to join can also forward the request
+   * to the coordinating node.
    */
   RecoveryReport recover(Set<Endpoint> lost, boolean isDryRun) throws IOException {
     Stream<Endpoint> survivors =

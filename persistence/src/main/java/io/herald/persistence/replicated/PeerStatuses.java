@@ -59,10 +59,10 @@ final class PeerStatuses {
   }
 
   /**
-   * Sends the routine requests of a {@link PollSchedule#TICK}.
+   * Sends the routine status requests that are due. Call this once per {@link PollSchedule#TICK}.
    *
-   * @param known the nodes to track. Others are tracked while they respond, so that they can
-   *     register
+   * @param known the nodes to track. A node that is not listed is tracked for as long as it
+   *     responds, so that the controller can register it
    */
   synchronized void poll(Collection<Endpoint> known, Predicate<Endpoint> isNeighbor) {
     Set<Endpoint> others = new HashSet<>(known);
@@ -124,7 +124,7 @@ final class PeerStatuses {
     boolean announces = peer.announces;
     peer.announces = false;
     schedule.onAsked(node, now);
-    // On another thread, because the listeners must not run under this lock.
+    // Handle the response on another thread, so that listeners do not run under this lock.
     return exchange
         .ask(node, identity.digest(), announces)
         .thenAcceptAsync(status -> onStatus(peer, status, now), exchange.threads());

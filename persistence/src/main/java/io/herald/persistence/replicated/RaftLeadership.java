@@ -85,7 +85,7 @@ final class RaftLeadership implements Leadership {
   private volatile TransferDamper damper = TransferDamper.detached();
 
   // The following fields are accessed only on the leadership thread.
-  private List<Long> announced = List.of(); // per group: its configuration, if led here
+  private List<Long> announced = List.of(); // per group: Raft config, if led here
   private Listener listener; // null until listen() is called
 
   private final class Shard {
@@ -252,9 +252,9 @@ final class RaftLeadership implements Leadership {
 
   /**
    * Determines and publishes a shard's leader. The other nodes' statuses are consulted if the local
-   * replica knows no leader or has a bad disk: a stalled disk cannot store the next term, so the
-   * replica may miss an election. A voter ignores statuses from before it lost its leader, because
-   * they would only name the old leader.
+   * replica knows no leader, or if its disk is bad and it may therefore have missed an election. A
+   * voting replica ignores statuses that arrived before it lost contact with its leader, because
+   * they would still name that leader.
    */
   private void findLeader(Shard shard, Map<Endpoint, NodeStatus> all) {
     ReplicaGroup group = shard.replica.group();
@@ -278,7 +278,8 @@ final class RaftLeadership implements Leadership {
                 && newest.filter(known -> confirms(known, group.number(), all)).isPresent());
     long now = System.nanoTime();
     shard.certainNanos = shard.isCertain ? now : shard.certainNanos;
-    // After a recovery, the statuses describe the old group for a moment.
+    // Restart the timer that reports the group as leaderless if a leader is known, or if a
+    // recovery has just replaced the group and the statuses still describe the old one.
     shard.ledNanos =
         newest.isPresent() || lowest > shard.highestEpoch || shard.replica.isSuperseded()
             ? now
@@ -314,8 +315,8 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * Polls the members of each group whose leader is unconfirmed, and publishes why a group has
-   * none.
+   * Polls the members of each group whose leader is unconfirmed. If a group has been leaderless for
+   * too long, publishes the reason.
    */
   private void poll() {
     refresh(); // Ratis does not report that a follower has lost its leader
@@ -360,8 +361,8 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * Infers the group's members from the statuses, because asking Raft could block. Only members
-   * report a leader for the group.
+   * Infers the group's members from the nodes' statuses, because asking Raft could block. A node
+   * counts as a member if its status names a leader for the group, which only members do.
    */
   @Override
   public List<Endpoint> candidates(int shard) {
@@ -388,7 +389,8 @@ final class RaftLeadership implements Leadership {
         () -> {
           List<RaftMember> target =
               moved.replica.others().stream().filter(other -> other.node().equals(to)).toList();
-          // A new member's catch-up would resume on the new leader, but balancing can wait.
+          // Do not transfer while a new member is catching up: load balancing is not
+          // urgent enough to interrupt the catch-up.
           if (moved.replica.group().isAddingMember() || !transferNow(moved, target, false)) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
           }
@@ -491,8 +493,8 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * Splits a group if this node leads it, the controller wants that, and all members are in sync.
-   * The topics restart only once the outcome is known. Blocks.
+   * Splits a group if this node leads it, the controller has requested the split, and all members
+   * are in sync. The group's topics are stopped until the outcome of the split is known. Blocks.
    */
   void trySplit(int number) {
     Shard shard = shards.get(number);
@@ -543,7 +545,7 @@ final class RaftLeadership implements Leadership {
         .join();
   }
 
-  /** Ends all ownerships, without waiting for the listener. */
+  /** Stops leading all groups, without waiting for the listener to stop their topics. */
   void close() {
     closed.complete(false);
     onRaftEvent();

@@ -114,7 +114,7 @@ final class ReplicaMonitor {
     private final ReplicaLag lag = new ReplicaLag();
     private boolean isVoter;
     private boolean
-        isListedByLeader; // a replica that is installing a snapshot may not know that it is listed
+        isListedByLeader; // while installing a snapshot, a replica may not know it is a member
     private long electedTerm = -1;
     private long elections;
     private long applied;
@@ -186,8 +186,8 @@ final class ReplicaMonitor {
     }
 
     /**
-     * A leaderless group is not reported as a problem of this node, because it affects only that
-     * group's topics.
+     * Records whether this replica's lag makes the node unready, and logs changes. The lack of a
+     * leader alone does not count, because it affects only that group's topics.
      */
     private void updateProblem(boolean isInSync) {
       boolean isLagging =

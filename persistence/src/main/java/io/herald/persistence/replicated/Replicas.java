@@ -94,7 +94,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private static final long JOIN_MILLIS = 200;
 
-  /** Once this node is admitted, the join task checks its groups only on every fifth run. */
+  /** Once this node has joined its groups, the join task does its work only on every fifth run. */
   private static final int JOINS_PER_CHECK = 5;
 
   private static final long CONTROL_MILLIS = 1000;
@@ -105,7 +105,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private static final long BACKUP_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long LISTING_RETRY_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  /** The number of times that slow calls are checked per {@code ReplicaSettings.failureAfter}. */
+  /**
+   * How often slow Raft RPCs are checked within one {@code ReplicaSettings.failureAfter} period.
+   */
   private static final int TICKS_PER_FAILURE = 12;
 
   /** The cluster that this node is waiting to join. */
@@ -213,8 +215,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Runs a task periodically, even after an exception; otherwise the Raft log would never be purged
-   * again.
+   * Runs a task periodically, and logs its exceptions. An uncaught exception would cancel all later
+   * runs, so that the Raft log, for example, would never be purged again.
    */
   static void repeat(
       ScheduledExecutorService thread, long firstMillis, long millis, Runnable task) {
@@ -242,8 +244,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private final class Service implements StatusExchange.Service {
     /**
-     * Fails during startup, because the node would appear empty and others could bootstrap a new
-     * cluster.
+     * Returns this node's status. Throws until the node has checked its data at startup, because it
+     * would appear to have none, and the other nodes could then bootstrap a new cluster.
      */
     @Override
     public StatusExchange.Report status(StatusExchange.Poll poll) throws IOException {
@@ -340,7 +342,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
     for (LocalReplica group : groups) {
       if (startup.isAdmitted()
-          && own.founds(group.number())) { // start now for waiting clients; JoinTask retries
+          && own.founds(group.number())) { // clients are waiting; JoinTask retries on failure
         var unused =
             connections.async(
                 () -> {
@@ -358,7 +360,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         new ReplicaGroup(
             definition,
             new GroupKeys(identity, definition.number()),
-            // Use a limit that every node accepts until the others' limits are known.
+            // Until the other nodes report their entry size limits, use one that all accept.
             Math.min(identity.current().changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
             settings.failureAfter(),
             this::leaderHasChanged);
@@ -372,7 +374,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return machine;
   }
 
-  /** Takes this node through its {@link StartupProgress}, and then keeps it in its groups. */
+  /**
+   * Drives this node's startup ({@link StartupProgress}), and afterward keeps its group memberships
+   * in line with the cluster map.
+   */
   private final class JoinTask {
     private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1));
     private int joins;
@@ -534,7 +539,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
   }
 
-  /** Syncs the store, and compares this node's disk and limits with those of the others. */
+  /**
+   * Fsyncs the store, polls the other nodes' free disk space, and updates the size limit for Raft
+   * entries.
+   */
   private void maintainGroups() {
     backups.endSilent();
     makeDurable();
@@ -637,7 +645,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         LOG.warn(
             "This node has not read the --archive that the other nodes use, so it hands its topics to them");
       }
-      // A seed that returns with an empty disk must hear from this node before it bootstraps.
+      // Keep polling unresponsive seeds. A seed that returns with an empty disk then
+      // learns of this cluster before it can bootstrap a new one.
       statuses.request(
           settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
       contacts.update(connections.takeBroken());
@@ -716,7 +725,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private void stop() {
-    // Withdraw first, or the replicas would count as lost and resign from their groups.
+    // Mark the replicas as withdrawn before clearing their state machines. Otherwise, they
+    // would count as lost, and this node would ask to be removed from their groups.
     groups.forEach(LocalReplica::withdraw);
     groups.forEach(group -> group.machine(null));
     leadership.onRaftEvent();
@@ -892,7 +902,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * The reason for a restart, if this node was removed while running and would rejoin afterward.
+   * The reason why this node must restart: it was removed from the cluster while running, and is
+   * configured to rejoin. Empty otherwise.
    */
   public Optional<String> restartReason() {
     return settings.rejoins() && stopReason().isPresent()
@@ -945,7 +956,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return groups.get(leadership.shardOf(TopicOrPartition.of(key)));
   }
 
-  /** Retries while a group splits, moves or elects a leader. */
+  /**
+   * Lists the persistence IDs of all groups. Retries while a group splits, moves or elects a
+   * leader.
+   */
   @Override
   public List<String> allIds(Blocking<List<String>> here) throws IOException {
     return RemoteReplica.withRetries(

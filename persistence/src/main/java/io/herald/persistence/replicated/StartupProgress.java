@@ -33,7 +33,8 @@ final class StartupProgress {
 
   /**
    * How long a node waits to be contacted by a running cluster before it bootstraps a new one. A
-   * poll of a seed's former address can delay the next poll for this long.
+   * running node may need this long to poll a seed again, if its previous poll is still waiting for
+   * a response from the seed's former address.
    */
   private static final Duration LISTENING = Duration.ofSeconds(3);
 
@@ -76,13 +77,16 @@ final class StartupProgress {
     return isAble && nanos - since >= (hasNames ? LISTENING_WITH_DNS : LISTENING).toNanos();
   }
 
-  /** Reports all groups, in order, and returns whether this node may now be admitted. */
+  /**
+   * Records this node's progress in each group, in order of group number. Returns whether the node
+   * has joined all the groups that it needs to start.
+   */
   boolean onGroups(List<Group> groups, long nanos) {
     if (firstLedNanos.isEmpty() || groups.stream().noneMatch(Group::hasPlace)) {
       firstLedNanos = OptionalLong.of(nanos);
     }
     boolean isLate = nanos - firstLedNanos.getAsLong() > lateNanos;
-    List<Group> needed = // the other groups may have permanently lost their majority
+    List<Group> needed = // stop waiting for groups that may never have a leader again
         groups.stream().filter(group -> !isLate || !group.canWait()).toList();
     if (needed.isEmpty() || !needed.stream().allMatch(Group::hasPlace)) {
       return false;
@@ -95,7 +99,7 @@ final class StartupProgress {
     isAdmitted = true;
   }
 
-  /** Fails the startup, unless this node has been placed. */
+  /** Fails the startup. Has no effect once this node has reached the "placed" stage. */
   void reject(String reason) {
     placed.completeExceptionally(new IllegalStateException(reason));
   }

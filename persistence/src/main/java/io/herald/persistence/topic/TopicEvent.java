@@ -23,12 +23,15 @@ public sealed interface TopicEvent {
     /** A channel that is added to a topic; see {@link ChannelOrigin#from}. */
     public static ChannelCreated in(
         TopicState topic, ChannelName channel, List<PartitionOffset> from) {
-      boolean isPending = topic.spec().indexes().length > 1; // partition 0 must always reply
+      boolean isPending = topic.spec().indexes().length > 1; // a sole partition always has to reply
       return new ChannelCreated(channel, new ChannelOrigin(topic.revision() + 1, from, isPending));
     }
   }
 
-  /** All partitions have reported this revision; see {@link ChannelOrigin#isPending}. */
+  /**
+   * All partitions have applied this topic revision, so channels created up to it are no longer
+   * pending; see {@link ChannelOrigin#isPending}.
+   */
   record ChannelsConfirmed(long revision) implements TopicEvent {}
 
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}

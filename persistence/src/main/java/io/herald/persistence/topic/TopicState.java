@@ -102,9 +102,10 @@ public record TopicState(
   }
 
   /**
-   * This state after a recovery, with the partitions that were found and a revision higher than any
-   * that may have been lost. Gateways and partitions that have seen a lost revision ignore lower
-   * ones. The lost revisions are unknown, so the new one is derived from the clock.
+   * This state after a recovery from a lost majority, with the partitions that were found. Its
+   * revision must exceed any revision that was lost, or gateways and partitions that saw a lost
+   * revision would ignore this state. Lost revisions are unknown, so the new one is derived from
+   * the clock.
    */
   public TopicState recoveredAt(long millis, TopicSpec found) {
     long next = Math.max(revision + 1, millis * REVISIONS_PER_MILLI);
@@ -125,8 +126,8 @@ public record TopicState(
   }
 
   /**
-   * Whether a channel that existed at an earlier revision has been deleted since, even if another
-   * one has its name now.
+   * Whether a channel that existed at revision {@code since} has been deleted, even if it has been
+   * re-created with the same name.
    */
   public boolean hasDeleted(ChannelName channel, long since) {
     return !channels.contains(channel) || origin(channel).revision() > since;

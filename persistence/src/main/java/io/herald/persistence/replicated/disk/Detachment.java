@@ -105,7 +105,7 @@ public final class Detachment {
       own = DiskIdentity.read(directory);
     } catch (AccessDeniedException notDamage) {
       throw notDamage;
-    } catch (IOException unreadable) { // only its claims show which entries to apply
+    } catch (IOException unreadable) { // only this file shows which entries to apply
       String reason = "the Raft logs cannot be applied, because membership.json is unreadable";
       checkIsAccepted(acceptsDamage, reason);
       begin(directory);
@@ -116,10 +116,11 @@ public final class Detachment {
   }
 
   /**
-   * Removes the Raft logs after {@link #run}, so that a node can use the store. The store counts as
-   * restored, because other replicas may have had later messages, whose IDs must not be reused.
+   * Removes the Raft logs after {@link #run}, so that a standalone node can use the store. Also
+   * marks the store as restored from a backup, so that it skips message IDs that other replicas may
+   * have assigned already.
    *
-   * @param keepsLogs whether to move them to {@link #kept} instead of deleting them
+   * @param keepsLogs whether to move the Raft logs to {@link #kept} instead of deleting them
    */
   public static void complete(EmbeddedStore store, Path directory, boolean keepsLogs)
       throws IOException {
@@ -139,9 +140,10 @@ public final class Detachment {
   }
 
   /**
-   * Deletes the Raft log of a stopped replica whose group a recovery has replaced, and releases its
-   * keys. If the recovery starts from this replica, the whole log is applied first, because any
-   * entry may have been acknowledged. Can be retried.
+   * Deletes the Raft log of a stopped replica after a recovery has replaced its group, and releases
+   * the replica's claim on its topics and partitions. If the new group starts from this replica's
+   * data, the whole log is applied first, because any entry may have been acknowledged. Can be
+   * retried.
    */
   public static void release(
       EmbeddedStore store, Path directory, StoredIdentity identity, int group) throws IOException {
@@ -183,7 +185,7 @@ public final class Detachment {
     store.damaged().keySet().forEach(store::reportDamage);
     if (acceptsDamage && !store.damaged().isEmpty()) {
       store.damaged().keySet().forEach(store::accept);
-      applyAll(groups); // reapplies the changes that these logs rejected
+      applyAll(groups); // retry the changes that the damaged logs rejected
     }
     sync(store);
     if (!acceptsDamage && !store.damaged().isEmpty()) {

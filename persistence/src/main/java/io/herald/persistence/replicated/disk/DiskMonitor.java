@@ -45,9 +45,9 @@ public final class DiskMonitor implements PeerDisks {
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /**
-   * The minimum free space that the other nodes need before a group may run without one replica. A
-   * smaller advantage occurs even between disks of the same size, and does not justify losing a
-   * replica.
+   * The minimum free space that the other members need before a group may stop relying on a replica
+   * whose disk is full. Smaller differences in free space occur even between disks of the same
+   * size, and do not justify losing a replica.
    */
   private static final long ROOM_BYTES_MIN = 512L << 20;
 
@@ -57,8 +57,9 @@ public final class DiskMonitor implements PeerDisks {
   private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * The assumed maximum that groups without a replica on this node write to a peer's disk between
-   * routine polls. This node cannot measure those writes.
+   * A safety margin for a peer's free space: the most that groups without a replica on this node
+   * are assumed to write to the peer's disk between two polls. This node cannot measure those
+   * writes.
    */
   private static final long UNSEEN_BYTES_MAX = 1L << 30;
 
@@ -147,7 +148,7 @@ public final class DiskMonitor implements PeerDisks {
     return hasYielded;
   }
 
-  /** Records whether an fsync hangs, while other nodes are working. */
+  /** Records whether a local fsync is stalled while other nodes are faster. */
   public void reportStalled(boolean isStalled) {
     hangs = isStalled;
   }
@@ -162,7 +163,7 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   public Optional<DiskStatus> status(DiskSpace space) {
-    boolean compresses = space.compression().isPending(); // read first: it affects free space
+    boolean compresses = space.compression().isPending(); // read before the free space
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
     return space.absence().isPresent()
         ? Optional.empty()
@@ -340,8 +341,9 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   /**
-   * Replication keeps writing to the local disk after a failover, so the other nodes must be able
-   * to form a majority without this one. Topics do not move back while the disk is full.
+   * Decides whether this node's topics fail over because its disk is full. Replication keeps
+   * filling the disk afterward, so they fail over only if the other nodes have enough space to form
+   * a majority without this node. Topics do not move back while the disk is full.
    */
   @Override
   public boolean failOverIf(boolean isFull, long reserveBytes) {

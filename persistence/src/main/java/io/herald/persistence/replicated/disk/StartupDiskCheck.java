@@ -100,7 +100,10 @@ public record StartupDiskCheck(
     return own;
   }
 
-  /** Merges the other nodes' maps, so that a removed disk never resumes its groups. */
+  /**
+   * Merges the other nodes' cluster maps into the stored identity, so that a node that was removed
+   * while it was down learns this before it starts its replicas.
+   */
   private DiskIdentity updated(DiskIdentity stored, Collection<NodeStatus> others)
       throws IOException {
     DiskIdentity own = stored.learning(others);
@@ -204,8 +207,8 @@ public record StartupDiskCheck(
   }
 
   /**
-   * Checks all replicas and returns the identity. A disk that was rolled back no longer bootstraps
-   * groups.
+   * Quarantines the replicas that have lost data, and returns the updated identity. If the disk has
+   * lost acknowledged entries, the returned identity no longer lets this node bootstrap any group.
    */
   private DiskIdentity checkReplicas(DiskIdentity own, Collection<NodeStatus> others)
       throws IOException {
@@ -256,8 +259,8 @@ public record StartupDiskCheck(
   }
 
   /**
-   * Whether a replica is missing entries that it acknowledged. If a recovery has replaced its
-   * group, its entries do not count for the new group.
+   * Whether a replica is missing entries that it acknowledged. If a recovery has replaced the
+   * replica's group, its log belongs to the old group and counts as empty.
    */
   private boolean hasLostEntries(DiskIdentity own, int number, Collection<NodeStatus> others)
       throws IOException {
@@ -281,7 +284,8 @@ public record StartupDiskCheck(
     Map<String, Long> lengths = new HashMap<>(applied.lengths());
     lengths.keySet().removeIf(isMine.negate()); // the group may have split since
 
-    // Do not expect the logs that later entries purge, because they may be deleted already.
+    // Skip the length check for store logs that a later Raft entry purges, because they
+    // may have been deleted already.
     long last =
         StoredEntry.readAll(
             group,

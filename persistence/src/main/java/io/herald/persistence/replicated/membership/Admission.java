@@ -153,7 +153,8 @@ public final class Admission {
                 others.values().stream().flatMap(NodeStatus::nodes))
             .flatMap(nodes -> nodes)
             .filter(node -> !node.equals(own.self().node()))
-            // An unregistered node with a claim may have part of a replica.
+            // A node that has claimed a group may have part of a replica, even if the
+            // controller has not registered it.
             .filter(node -> !others.containsKey(node) || !others.get(node).claims().isEmpty())
             .distinct()
             .sorted(Placement.BY_NAME)
@@ -297,8 +298,8 @@ public final class Admission {
   }
 
   /**
-   * Whether a node without data is waiting for a cluster whose data no longer exists on any seed.
-   * The node may then join another cluster.
+   * Whether this node has no data yet, and the cluster that it was about to join no longer exists
+   * on any seed. The node may then join another cluster.
    */
   public static boolean isGone(
       NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {

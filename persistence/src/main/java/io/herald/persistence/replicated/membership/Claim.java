@@ -17,7 +17,10 @@ import java.util.UUID;
  *     replica files mean that the replica and its votes have been lost
  */
 public record Claim(UUID id, int groups, boolean founds) {
-  /** Finds the ancestor group whose claim still includes the keys of {@code descendant}. */
+  /**
+   * Finds the group from which {@code descendant} was split, if that group's local replica has not
+   * applied the split yet and therefore still claims the keys of {@code descendant}.
+   */
   static Optional<Integer> covering(Map<Integer, Claim> claims, KeySpace keys, int descendant) {
     return claims.keySet().stream()
         .filter(

@@ -135,7 +135,12 @@ public record ClusterMap(
         .without(other.removed);
   }
 
-  /** The map after the next split. The parent's members, at least three, found the new group. */
+  /**
+   * The map after the next split.
+   *
+   * @param members the members of the splitting group, at least three; they become the new group's
+   *     initial members
+   */
   public ClusterMap split(List<RaftMember> members) {
     Group parent = group(keys().nextToSplit());
     Group child = parent.successor(groups.size(), members, parent.recoveredMillis());
@@ -164,7 +169,8 @@ public record ClusterMap(
 
   /**
    * Returns this map with a new assignment, whose version increases only if something has changed.
-   * After a recovery, the version jumps above any version that may have been lost.
+   * After a recovery of the metadata group, the version jumps above any version that the old group
+   * may have committed.
    */
   ClusterMap assigned(List<Assignment.Node> nodes, List<List<Endpoint>> replicas, int count) {
     if (assignment.equals(new Assignment(assignment.version(), nodes, replicas, count))) {

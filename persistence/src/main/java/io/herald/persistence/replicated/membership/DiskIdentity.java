@@ -24,14 +24,14 @@ import java.util.stream.Stream;
 
 /**
  * This node's member ID, its cluster and its replicas. They share one file alongside the Raft logs,
- * so that keys pass from one replica to another atomically.
+ * so that a split can move topics and partitions from one replica to another atomically.
  *
  * @param changeBytesMax the largest change that this node must be able to read, regardless of the
  *     current settings
  * @param cluster empty until the node has bootstrapped or discovered one
  * @param map this node's copy of the cluster map; present if and only if {@code cluster} is
- * @param claims by group. A claim exists from before a replica's files are created until its data
- *     is deleted
+ * @param claims by group, the topics and partitions that the local replica may change. A claim
+ *     exists from before a replica's files are created until its data is deleted
  * @param recovering the groups that a recovery restarts on this node, until they have a claim
  * @param contactedBy cluster nodes that contacted this disk before it joined a cluster, or that it
  *     knew under an earlier ID
@@ -118,7 +118,8 @@ public record DiskIdentity(
   }
 
   /**
-   * Returns a copy that belongs to a cluster, with claims on the groups that this node must found.
+   * Returns a copy that belongs to the given cluster, with a claim on each Raft group that this
+   * node must bootstrap as an initial member.
    */
   public DiskIdentity in(Cluster found) {
     ClusterMap initial = found.initialMap();
@@ -140,8 +141,8 @@ public record DiskIdentity(
   }
 
   /**
-   * The status to report to other nodes. It offers the cluster to new nodes only if this node is
-   * bootstrapping it, is registered in it or stores some of its data.
+   * The status to report to other nodes. It advertises the cluster for new nodes to join only if
+   * this node is bootstrapping the cluster, is registered in it or stores some of its data.
    */
   public NodeStatus status(
       String name,
@@ -173,8 +174,9 @@ public record DiskIdentity(
   }
 
   /**
-   * Creates a new identity without a cluster, for a node that discovered a cluster but stores none
-   * of its data. If the node was an initial member, its data may have been lost.
+   * Creates an identity with a new member ID and no cluster, for a node that discovered a cluster
+   * but stores none of its data. The old ID must not be reused, because data stored under it may
+   * have been lost.
    */
   public DiskIdentity alone(RandomGenerator random) {
     Stream<Endpoint> known = map.stream().flatMap(ClusterMap::addresses);
@@ -213,7 +215,10 @@ public record DiskIdentity(
         copiedMillis);
   }
 
-  /** Raises {@link #copiedMillis}. A disk without a cluster has no objects in the archive. */
+  /**
+   * Returns a copy whose {@link #copiedMillis} is at least {@code millis}. Changes nothing if this
+   * disk has no cluster, because it then has no objects in the archive.
+   */
   public DiskIdentity copiedAt(long millis) {
     return cluster.isEmpty() || millis <= copiedMillis
         ? this
@@ -279,8 +284,9 @@ public record DiskIdentity(
   }
 
   /**
-   * Merges another copy of the cluster map. A recovery on this node is recorded only when it first
-   * appears in the map, so the recovered group is started only once.
+   * Merges another copy of the cluster map. If a recovery restarts a group on this node, the group
+   * is added to {@code recovering} only when it first appears in the map, so it is started only
+   * once.
    */
   public DiskIdentity learning(ClusterMap other) {
     ClusterMap before = map.orElseThrow();
@@ -310,7 +316,10 @@ public record DiskIdentity(
     return Optional.ofNullable(claims.get(group));
   }
 
-  /** How keys are divided for this node's replica of a group, or for a new one. */
+  /**
+   * The mapping of keys to groups that the local replica of a group uses, which may lag behind the
+   * latest splits. If there is no local replica, the latest mapping.
+   */
   public KeySpace keysFor(int group) {
     KeySpace newest = map.orElseThrow().keys();
     Claim claim = claims.get(group);
@@ -361,7 +370,9 @@ public record DiskIdentity(
     return recovering.contains(map.orElseThrow().keys().groupOf(id));
   }
 
-  /** Whether a recovery on this node starts from the data of its replica of a group. */
+  /**
+   * Whether a recovery restarts a group on this node from the data in the given group's replica.
+   */
   public boolean feedsRecovery(int group) {
     return recovering.stream().anyMatch(each -> keysFor(group).holderOf(each) == group);
   }
@@ -371,7 +382,7 @@ public record DiskIdentity(
     return with(group.number(), new Claim(group.id(), map.orElseThrow().groups().size(), false));
   }
 
-  /** Records that a replica no longer uses its keys. */
+  /** Returns a copy without the claim of a group's local replica on its topics and partitions. */
   public DiskIdentity releasing(int group) {
     Map<Integer, Claim> next = new HashMap<>(claims);
     next.remove(group);
@@ -400,8 +411,8 @@ public record DiskIdentity(
   }
 
   /**
-   * Shrinks a claim to match the replica that a snapshot came from. This node does not bootstrap
-   * the groups created by the splits that it skips this way.
+   * Shrinks the local replica's claim after it has caught up from the snapshot of a replica that
+   * has applied more splits. This node does not bootstrap the groups that those splits created.
    */
   public DiskIdentity skipping(int group, ClusterMap theirs, int groups) {
     Claim own = claim(group).orElseThrow();
@@ -409,7 +420,10 @@ public record DiskIdentity(
         .with(group, new Claim(own.id(), Math.max(own.groups(), groups), own.founds()));
   }
 
-  /** Claims the keys of those recovered groups whose former replicas have released them. */
+  /**
+   * Adds a claim for each group that a recovery restarts on this node, provided that no old local
+   * replica still claims the group's keys.
+   */
   public DiskIdentity claimingRecovered() {
     DiskIdentity next = this;
     for (int group : recovering) {
@@ -437,7 +451,7 @@ public record DiskIdentity(
         .orElse(this);
   }
 
-  /** Returns a copy in which no claim bootstraps its group. */
+  /** Returns a copy that will not bootstrap any of the groups that this node has claimed. */
   public DiskIdentity bootstrappingNothing() {
     DiskIdentity next = this;
     for (int group : claims.keySet()) {

@@ -54,7 +54,10 @@ public record GroupStatus(
     }
   }
 
-  /** Whether a committed configuration has removed a member that is not yet aware of it. */
+  /**
+   * Whether this replica has committed a configuration that excludes {@code member} and is newer
+   * than the configuration in that member's status, {@code its}.
+   */
   boolean excludes(RaftMember member, GroupStatus its) {
     return since > its.since() && since <= committed && !members.contains(member);
   }

@@ -51,7 +51,7 @@ public record KeySpace(int initialGroups, int groups) {
     return number(remainder < groups - 1 ? remainder : remainder - modulus / 2);
   }
 
-  /** The group from which another one has split off or will; empty for an initial group. */
+  /** The group whose split creates, or has created, {@code child}; empty for an initial group. */
   public OptionalInt parent(int child) {
     if (child < initialGroups) {
       return OptionalInt.empty();

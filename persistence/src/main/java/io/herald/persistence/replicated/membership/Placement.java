@@ -56,7 +56,7 @@ public final class Placement {
 
   private static final double USAGE_LOW = 0.7;
 
-  /** A smaller share of a disk does not matter. */
+  /** Differences in disk usage below this fraction of a disk are ignored when planning moves. */
   private static final double USAGE_STEP = 0.02;
 
   private final Survey survey;
@@ -430,7 +430,7 @@ public final class Placement {
 
   /**
    * The space available for rebuilding a missing replica. Like a publish, the rebuild may use the
-   * reserve, which causes finished messages to be deleted.
+   * disk's reserved space; the node then deletes finished messages to restore the reserve.
    */
   private long writableBytes(Endpoint node) {
     return survey.disk(node).map(disk -> disk.level(node).writableBytes()).orElse(0L)
@@ -458,7 +458,10 @@ public final class Placement {
     return replicasIn(nodes.get(node).zone(), group, node);
   }
 
-  /** The reduction in the number of a group's replica pairs that share a zone, if one moves. */
+  /**
+   * How many fewer pairs of a group's replicas would share a zone if the replica on {@code from}
+   * moved to {@code toZone}.
+   */
   private int zoneGain(int group, Endpoint from, String toZone) {
     return zoneMates(group, from) - replicasIn(toZone, group, from);
   }
@@ -486,9 +489,9 @@ public final class Placement {
   }
 
   /**
-   * Plans rebalancing moves, and returns whether the next group should split. Splitting first makes
-   * the moves smaller, but adds replicas to the nodes that already have the most. If a member has a
-   * bad disk, which may delay the split, the moves go first.
+   * Plans rebalancing moves, and returns whether the next group should split. Splitting before
+   * moving makes the moves smaller, but adds replicas to the nodes that already have the most.
+   * Moves come first if a member of the group to split has a bad disk, which could delay the split.
    */
   private boolean rebalanceOrSplit() {
     if (maySplit(2 * REPLICATION_FACTOR)
@@ -566,8 +569,8 @@ public final class Placement {
   }
 
   /**
-   * Collects the beneficial moves of one replica. If only replica counts matter, the first one
-   * found is the best, because the targets are sorted by load.
+   * Collects the beneficial moves of one replica. If a move would only even out replica counts, the
+   * search stops at the first feasible target, because the targets are sorted by load.
    */
   private void addMoves(
       int group, Endpoint from, boolean needsSpace, List<Endpoint> targets, List<Move> moves) {
@@ -598,7 +601,7 @@ public final class Placement {
                     && isLed(group));
   }
 
-  /** Empty unless the move is an improvement. */
+  /** A move of one replica; empty unless it improves zone spread, disk usage or replica counts. */
   private Optional<Move> move(int group, Endpoint from, Endpoint to, boolean needsSpace) {
     int zoneGain = zoneGain(group, from, nodes.get(to).zone());
     if (zoneGain < 0 || spareBytes(to) <= bytes[group]) {

@@ -20,12 +20,12 @@ public final class PollSchedule {
   /** The minimum time between two routine polls of the same node. */
   static final Duration INTERVAL = Duration.ofSeconds(3);
 
-  /** The number of nodes other than neighbors that are asked per tick. */
+  /** The number of nodes polled per tick among those that share no Raft group with this node. */
   static final int DISTANT_PER_TICK = 2;
 
   private final Map<Endpoint, Long> askedNanos = new LinkedHashMap<>(); // oldest first
 
-  /** Records a request, whatever has caused it. */
+  /** Records that a node was polled, whether routinely or on demand. */
   public void onAsked(Endpoint node, long nanos) {
     askedNanos.remove(node);
     askedNanos.put(node, nanos);

@@ -104,7 +104,8 @@ public final class Removal {
                     !survey.hasReleased(group, disk)
                         || (state.isPresent() && hasAddress(survey, group, disk.node())))
             .toArray();
-    // Other moves may make room, so a group is not blocked while one of them runs.
+    // Report no placement obstacles while any replica is being copied, because that move
+    // may free the space that a blocked group needs.
     boolean isCopying = survey.groups().anyMatch(survey::isCopying);
     List<String> obstacles =
         IntStream.of(needing)
@@ -124,8 +125,8 @@ public final class Removal {
   }
 
   /**
-   * Whether a group has a member or an assignment at this address. The member may be an earlier
-   * disk, which only the disk that is being removed would replace.
+   * Whether a group has a member or an assignment at this address. This compares addresses, not
+   * disks, because the group may still list an earlier disk of the node that is being removed.
    */
   private static boolean hasAddress(Survey survey, int group, Endpoint address) {
     return survey.presumedNodes(group).contains(address)

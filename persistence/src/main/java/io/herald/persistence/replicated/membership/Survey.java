@@ -128,7 +128,10 @@ public final class Survey {
     return parts(group).stream().mapToLong(part -> part.content().bytes()).reduce(0, Math::max);
   }
 
-  /** Whether a group's {@link #bytes} come from all its replicas, or from a complete one. */
+  /**
+   * Whether a group's size ({@link #bytes}) is reliable: either all its replicas or at least one
+   * complete replica have measured their size.
+   */
   boolean isMeasured(int group) {
     List<GroupStatus.Content> all = parts(group).stream().map(GroupStatus::content).toList();
     return all.stream().allMatch(each -> each.bytes() >= 0)
@@ -136,8 +139,9 @@ public final class Survey {
   }
 
   /**
-   * The running nodes that have not read the archive that most replicas have read. Their topics
-   * could not deliver evicted messages, so they lead only if no other replica can.
+   * The running nodes that have not read the cluster's archive, meaning the archive that most
+   * replicas have read. These nodes could not deliver evicted messages, so they lead a group only
+   * if no other replica can.
    */
   public static List<Endpoint> withoutArchive(Map<Endpoint, NodeStatus.Activity> nodes) {
     Map<Integer, Long> readers =

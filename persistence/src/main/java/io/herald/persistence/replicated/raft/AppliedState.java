@@ -104,7 +104,8 @@ public record AppliedState(long term, long index, Map<String, Long> lengths, lon
   }
 
   /**
-   * Whether this index was reached by a catch-up, in which case the Raft log may not contain it.
+   * Whether the replica reached {@code index} by copying another replica's store, in which case its
+   * Raft log may not contain that entry.
    */
   public boolean isFromCatchUp() {
     return index >= 0 && index == catchUpIndex;

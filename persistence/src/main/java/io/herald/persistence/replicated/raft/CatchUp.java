@@ -83,7 +83,8 @@ final class CatchUp {
    * @throws IOException if either replica fails, which may also cause an unchecked exception
    */
   void fetch(List<String> unsorted) throws IOException {
-    // Manifests sort before segments, and tell the compressor which segments are sealed.
+    // Sort so that manifests are fetched before segments: the compressor needs a manifest to
+    // know which segments are sealed.
     List<String> ids = unsorted.stream().sorted().toList();
     for (int first = 0; first < ids.size(); first += LOGS_PER_REQUEST) {
       List<Position> wanted = new ArrayList<>();
@@ -99,7 +100,7 @@ final class CatchUp {
     }
   }
 
-  /** Empty if the log is damaged. */
+  /** The position at which the local log ends; empty if the log is damaged. */
   private Optional<Position> position(String id) {
     try {
       return Optional.of(StoreCopy.position(store, id));
@@ -129,8 +130,8 @@ final class CatchUp {
   }
 
   private Page read(List<Position> positions) throws IOException {
-    // If a log's file was unusable, request its events instead. The other replica can then
-    // either still read them or report the damage.
+    // If a log's compressed file was unusable, request its individual events instead. The other
+    // replica then either sends them or reports that its log is damaged.
     Page page =
         positions.get(0).persistenceId().equals(withoutFiles)
             ? source.read(positions.subList(0, 1), false)
@@ -147,7 +148,8 @@ final class CatchUp {
   }
 
   /**
-   * Fetches the file that a page offers. Returns the position after it; empty if no file was added.
+   * Fetches the whole log file that a page offers in place of individual events, if any. Returns
+   * the log position after the file; empty if no file was added.
    */
   private Optional<Position> fetchFile(Page page, Supplier<CopyTarget> target) throws IOException {
     if (page.progress().file().isEmpty()) {
@@ -169,7 +171,10 @@ final class CatchUp {
     return part;
   }
 
-  /** Logs are written in parallel. A snapshot is stored before the events it covers are deleted. */
+  /**
+   * Applies the changes of different logs in parallel, and those of one log in order, so that a
+   * snapshot is stored before the events that it covers are deleted.
+   */
   private void apply(List<ByteBuffer> changes) {
     Map<String, CompletableFuture<?>> last = new HashMap<>();
     for (ByteBuffer change : changes) {

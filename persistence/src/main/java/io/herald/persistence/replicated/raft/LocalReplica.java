@@ -57,8 +57,9 @@ public final class LocalReplica {
   private static final Logger LOG = LoggerFactory.getLogger(LocalReplica.class);
 
   /**
-   * The interval between membership requests. They are repeated without waiting, because the leader
-   * responds only after it has transferred its entire store, and serves one node at a time.
+   * The interval between this replica's requests to be added to the group. They are repeated
+   * without waiting for a response, because the leader adds one node at a time and responds only
+   * after it has transferred its entire store.
    */
   private static final long ASK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -258,8 +259,8 @@ public final class LocalReplica {
   }
 
   /**
-   * Whether this replica is joining or leaving. Ratis closes it if the leader fails during the
-   * transition, but the next leader may need its vote, so {@link #update} restarts it.
+   * Whether this replica is joining or leaving the group. Ratis closes such a replica if the leader
+   * fails, but the next leader may need its vote, so {@link #update} restarts it.
    */
   public boolean isInTransition() throws IOException {
     return !isMember()
@@ -287,14 +288,19 @@ public final class LocalReplica {
     return hasWithdrawn || (!isQuarantined && members().size() > 1 && leader().isPresent());
   }
 
-  /** Whether the group has enough members without this node, which may be copying it. */
+  /**
+   * Whether the group has enough members without this node, even if a replica is being copied here.
+   * Also true once this node has stopped replicating.
+   */
   public boolean isCompleteElsewhere() {
     List<Endpoint> nodes = nodes();
     return hasWithdrawn
         || (nodes.size() >= Placement.REPLICATION_FACTOR && !nodes.contains(self.node()));
   }
 
-  /** Turns this node into an observer of the group after it has stopped replicating. */
+  /**
+   * Records that this node has stopped replicating, and from now on only tracks the group's leader.
+   */
   public void withdraw() {
     hasWithdrawn = true;
     step = Admission.Step.PASS;
@@ -369,7 +375,7 @@ public final class LocalReplica {
       remove(members(), self.node());
     } else if (next == Admission.Step.COPY) {
       if (changes) {
-        discardQuarantine(); // the store's logs remain for the catch-up
+        discardQuarantine(); // keeps the store's data, which the catch-up reuses
         identity.update(own -> own.joining(group.definition()));
         join(List.of());
       }
@@ -379,12 +385,17 @@ public final class LocalReplica {
     }
   }
 
-  /** Called by the thread that calls {@link #update}, after a round without failures. */
+  /**
+   * Records a successful update of this replica. Call this on the thread that calls {@link
+   * #update}.
+   */
   public void onUpdated() {
     updatedNanos = System.nanoTime();
   }
 
-  /** Warns once a minute while every round fails. */
+  /**
+   * Logs a failed update of this replica, with a warning once a minute while updates keep failing.
+   */
   public void onUpdateFailed(Exception failure) {
     LOG.debug("Cannot update this node's replica of Raft group {} yet", number, failure);
     if (System.nanoTime() - updatedNanos >= WARN_NANOS) {
@@ -414,8 +425,8 @@ public final class LocalReplica {
   }
 
   /**
-   * Whether a step creates or deletes the local replica. The first PASS counts, because it deletes
-   * any data that a split or a recovery has left behind.
+   * Whether a step creates or deletes the local replica. The first PASS step counts as a deletion,
+   * because it removes any data that a split or a recovery has left behind.
    */
   private boolean changesReplica(Admission.Step next) {
     return switch (next) {
@@ -431,7 +442,9 @@ public final class LocalReplica {
     isQuarantined = false;
   }
 
-  /** Bootstraps the group if this node's claim says so. Thread-safe. */
+  /**
+   * Bootstraps the group if this node is an initial member that has not done so yet. Thread-safe.
+   */
   public void found() throws IOException {
     synchronized (founding) {
       DiskIdentity now = identity.current();

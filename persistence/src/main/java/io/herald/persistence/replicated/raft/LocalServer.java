@@ -125,8 +125,9 @@ public final class LocalServer {
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().toFile()));
     long silence = settings.failureAfter().toMillis();
-    // Heartbeats are sent after half of the minimum, and a leader steps down after the maximum. A
-    // follower notices a silent leader after one to two timeouts. See decision 37.
+    // Ratis sends heartbeats every half of the minimum timeout, and a leader without a quorum
+    // steps down after the maximum timeout. A follower notices a silent leader after one to
+    // two timeouts. See decision 37.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence * 2 / 5));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence * 2 / 3));
     // A leader that has lost its quorum may have the longest log, so it must be able to
@@ -143,23 +144,24 @@ public final class LocalServer {
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
     limitMemory(properties, RaftBudget.shareAtStart(budget.replicas().size()));
-    // A power failure may leave the last entries partially written, in any order. They were never
-    // acknowledged.
+    // Tolerate a corrupt end of the Raft log. A power failure may leave the last entries
+    // partially written, in any order, but those entries were never acknowledged.
     RaftServerConfigKeys.Log.setCorruptionPolicy(
         properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
-    // The transport keeps appends in order. Ratis would start a thread for each one.
+    // Ratis need not order the appends, because the transport already does. Ratis would start
+    // a thread for each append to do so.
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
-    // Otherwise each entry would be followed by a metadata entry with a separate fsync.
+    // With log metadata, each entry would be followed by another entry with a separate fsync.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
     RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
     return properties;
   }
 
   /**
-   * Sets the memory limits for a new replica. This works because Ratis reads a replica's properties
-   * after it has requested the state machine.
+   * Sets the memory limits for a new replica by changing the server's properties. Ratis reads them
+   * for each replica after it has requested that replica's state machine.
    */
   private void assignShare(RaftGroupId id) {
     if (hasResumed) {

@@ -35,7 +35,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 public final class Proposal implements Message {
   static final int HEADER_BYTES = 16;
 
-  /** The first byte of a map change. Store changes start with 0 or more. */
+  /** The first byte of a cluster map change. The first byte of a store change is never negative. */
   private static final byte MAP = -1;
 
   private final long term;

@@ -40,7 +40,9 @@ public final class ProposalQueue {
   private long changes; // the number of the last change
   private long term; // 0 while closed
 
-  /** Passes when no change up to the given number is queued or in flight. */
+  /**
+   * A pending {@code awaitWrites} call; completes once no change up to {@code number} is pending.
+   */
   private record Barrier(long number, CompletableFuture<Done> passed) {}
 
   public ProposalQueue(int group, int entryBytesMax) {
@@ -114,7 +116,7 @@ public final class ProposalQueue {
     return proposal;
   }
 
-  /** The in-flight proposal in a Raft log entry; null if there is none. */
+  /** The in-flight proposal that a Raft log entry contains; null if the entry matches none. */
   public synchronized Proposal proposalOf(ByteBuffer entry) {
     Proposal own = inFlight.get(Proposal.number(entry));
     return own != null && own.term() == Proposal.term(entry) ? own : null;
@@ -153,9 +155,9 @@ public final class ProposalQueue {
   }
 
   /**
-   * Fails changes that have timed out. Raft never completes a request while a follower needed for
-   * the quorum responds but accepts no entries. Such an entry may still be committed, so it stays
-   * in flight.
+   * Fails changes that have timed out. Ratis itself never completes a request while a follower
+   * needed for the quorum responds but accepts no entries. A timed-out proposal may still be
+   * committed, so it continues to count as in flight.
    */
   public void expire(long nowNanos) {
     fail(

@@ -21,14 +21,14 @@ public final class RaftBudget {
   private static final double SMALL_SHARE = 0.25;
 
   /**
-   * A segment is at most the heap divided by this. A full share is the open segment plus the
-   * previous one.
+   * A Raft log segment is at most the heap size divided by this. A replica caches two segments: the
+   * open one and the previous one.
    */
   private static final int SEGMENTS_PER_HEAP = 64;
 
   private static final long SEGMENT_BYTES_MAX = 32L << 20;
 
-  /** The pages of all catch-ups together may use the heap size divided by this. */
+  /** The data pages of all replica catch-ups together may use the heap size divided by this. */
   private static final int HEAP_PER_PAGES = 16;
 
   /** Far below the maximum response size on the Raft port. */
@@ -53,14 +53,16 @@ public final class RaftBudget {
     return served;
   }
 
-  /** The share of each of the replicas that start with the node, from 0.25 to 1. */
+  /** The memory share of each replica that starts with the node, from 0.25 to 1 (a full share). */
   static double shareAtStart(int replicas) {
     return replicas <= FULL_SHARES
         ? 1
         : (FULL_SHARES + SMALL_SHARE * (replicas - FULL_SHARES)) / replicas;
   }
 
-  /** The share of a replica that starts while others are running. */
+  /**
+   * The memory share of a replica that starts while {@code others} replicas are already running.
+   */
   static double shareBeside(int others) {
     return others < FULL_SHARES ? 1 : SMALL_SHARE;
   }
@@ -71,7 +73,10 @@ public final class RaftBudget {
     return Math.min(SEGMENT_BYTES_MAX, (long) (share * full));
   }
 
-  /** The size of the entries that may wait for the disk. They are also in the cached segments. */
+  /**
+   * The limit on the bytes of Raft entries that are queued for the disk. The queue needs no extra
+   * heap, because the cached log segments contain the same entries.
+   */
   static long queueBytes(double share, long heapBytes) {
     return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
   }

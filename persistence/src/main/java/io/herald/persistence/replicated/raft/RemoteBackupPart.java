@@ -31,10 +31,10 @@ public final class RemoteBackupPart implements Backup.Part {
   private static final Logger LOG = LoggerFactory.getLogger(RemoteBackupPart.class);
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(3);
 
-  /** The request number that deletes the checkpoints. */
+  /** The request number that ends a backup and makes the remote node delete its checkpoints. */
   private static final long END = 0;
 
-  // The first byte of a response, which is followed by the result or the reason.
+  // The first byte of a response. It is followed by the result or by the error message.
   private static final byte SUCCEEDED = 0;
   private static final byte FAILED = 1;
 
@@ -71,7 +71,10 @@ public final class RemoteBackupPart implements Backup.Part {
     return bytes;
   }
 
-  /** Retries, because a busy node may take longer than the timeout of a single request. */
+  /**
+   * Fetches the next page of the backup. Retries, because a busy node may take longer than the
+   * timeout of a single request.
+   */
   @Override
   public ByteBuffer page() throws IOException {
     var request = new Request(backup, ++requests, scope);
@@ -110,7 +113,7 @@ public final class RemoteBackupPart implements Backup.Part {
       private final LocalBackupPart part;
       private long requests;
       private ByteBuffer last;
-      private boolean hasEnded; // also set on failure, because a failed request may be retried
+      private boolean hasEnded; // also set on failure, so that a retry fails too
       private volatile long askedNanos = System.nanoTime();
 
       Served(LocalBackupPart part) {
@@ -130,7 +133,9 @@ public final class RemoteBackupPart implements Backup.Part {
         return last.duplicate();
       }
 
-      /** Returns the size of all checkpoints so far. */
+      /**
+       * Takes the checkpoint for one backup step, and returns the size of all checkpoints so far.
+       */
       private ByteBuffer checkpoint(int number) throws IOException {
         part.checkpoint(Backup.Step.values()[number - 1]);
         return ByteBuffer.allocate(Long.BYTES).putLong(part.bytes()).flip();

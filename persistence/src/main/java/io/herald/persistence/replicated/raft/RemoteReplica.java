@@ -66,7 +66,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /**
-   * A query to another node. The numbers are the arguments of the method with the same name.
+   * A query to another node's replica. {@code numbers} contains the numeric arguments of the state
+   * machine method that {@code kind} selects.
    *
    * @param groups the sender's {@link GroupKeys#groups}
    */
@@ -80,8 +81,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     }
 
     /**
-     * Fails if this replica has split since the sender's view of the groups. A response would
-     * otherwise make the keys that have moved look missing.
+     * Fails if this replica has applied a split that the sender has not. The logs that moved to the
+     * new group would otherwise look missing to the sender.
      */
     void check(GroupKeys keys) throws IOException {
       if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT) {

@@ -30,9 +30,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Compares the groups that this node leads with their replicas on other nodes, a few megabytes at a
- * time, and retains the latest result. Writes continue during the comparison, so the second node
- * responds only after it has applied at least as much as the first, and must then have every event
- * that the first has. Missing events may have been deleted in between, so they are compared again.
+ * time, and retains the latest result. Writes continue during the comparison, so the remote replica
+ * responds only after it has applied at least as many Raft entries as the local one. It must then
+ * have every event that the local replica has. If events are missing, the comparison is repeated,
+ * because they may have been deleted in between.
  *
  * <p>A split or move makes replicas differ legitimately. A group that splits is therefore compared
  * again, followed by its child, and a replica that has been removed is skipped.
@@ -229,10 +230,13 @@ public final class ReplicaComparison {
       report(difference);
     }
 
-    /** Compares all logs, throttled to a 50% duty cycle. */
+    /**
+     * Compares all logs. After each chunk, it pauses for as long as the chunk took, to limit the
+     * load.
+     */
     void compare() throws IOException {
       Map<String, Long> missing = missing();
-      if (!missing.isEmpty()) { // check again, because they may just have been deleted
+      if (!missing.isEmpty()) { // check again: the logs may just have been deleted
         missing.keySet().retainAll(missing().keySet());
       }
       for (Map.Entry<String, Long> log : missing.entrySet()) {
@@ -253,7 +257,7 @@ public final class ReplicaComparison {
 
     /** The logs that are longer on the other node, with their highest sequence numbers. */
     private Map<String, Long> missing() throws IOException {
-      // The replica of a new group may not have started yet.
+      // Retry, because the remote replica of a new group may not have started yet.
       Lengths theirs =
           RemoteReplica.withRetries(
               remote::lengths,
@@ -318,8 +322,8 @@ public final class ReplicaComparison {
   }
 
   /**
-   * Describes a difference. Each segment event starts with the offset of its first message and the
-   * message count.
+   * Describes a difference between two replicas. For a segment, it includes the affected message
+   * offsets, read from the base offset and message count at the start of each event.
    */
   private static Difference difference(
       String node, String id, long from, LogChecksum events, String what) {

@@ -135,7 +135,10 @@ public final class ReplicaGroup {
     return keys;
   }
 
-  /** Continues as the group that a recovery has created. The local replica must have stopped. */
+  /**
+   * Switches this object to the new Raft group that a recovery has created. The local replica of
+   * the old group must have stopped.
+   */
   void replace(ClusterMap.Group recovered) {
     division = null;
     readyTerm.set(0);
@@ -257,9 +260,9 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The last log entry as of the latest {@link #observe}. It is cached because querying Ratis
-   * blocks while a leader's appends wait for a stalled disk. Empty if the replica may be joining,
-   * because the caller then needs the exact value.
+   * The last Raft log entry as of the latest {@link #observe}. It is cached because querying Ratis
+   * blocks while a leader's appends wait for a stalled disk. Empty if the replica may be joining
+   * the group; the caller must then read the exact value from Ratis.
    */
   Optional<TermIndex> lastEntry() {
     return asVoter()
@@ -275,8 +278,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * Commits a map after all earlier proposals, even while the queue is closed. It has no effect
-   * outside the given term.
+   * Commits a cluster map through Raft after all earlier proposals, even while the proposal queue
+   * is closed. The entry has no effect unless Raft appends it in the given term.
    *
    * @return completes when the entry has been applied here, or Raft has rejected it or ended the
    *     term; never fails
@@ -296,7 +299,7 @@ public final class ReplicaGroup {
     RaftClientRequest request =
         request(
             RaftPeers.id(other),
-            // Works even if the replica does not know the commit index yet.
+            // This read type works even if the replica does not know the commit index yet.
             RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX),
             Message.valueOf(UnsafeByteOperations.unsafeWrap(query)));
     RaftClientReply reply =
@@ -382,20 +385,23 @@ public final class ReplicaGroup {
     return false;
   }
 
-  /** Records the node's health and the end of the Raft log. See {@link #lastEntry} for why. */
+  /** Records the node's health, and caches the last Raft log entry for {@link #lastEntry}. */
   public void observe(Health node) throws IOException {
     health = node;
     lastEntry = server.getDivision(id()).getRaftLog().getLastEntryTermIndex();
   }
 
-  /** The last fsynced index, if an observed entry is waiting for an fsync. Does not block. */
+  /**
+   * The last fsynced index of the Raft log; empty unless a later entry is known to be waiting for
+   * an fsync. Does not block.
+   */
   public OptionalLong unsyncedAfter() {
     return beforeLastEntry(RaftLog::getFlushIndex);
   }
 
   /**
-   * The commit index, if this node leads and an observed entry is still uncommitted. Does not
-   * block.
+   * The commit index; empty unless this node leads and a later entry is known to be uncommitted.
+   * Does not block.
    */
   public OptionalLong uncommittedAfter() {
     return running().filter(own -> own.getInfo().isLeader()).isPresent()
@@ -405,7 +411,7 @@ public final class ReplicaGroup {
 
   private OptionalLong beforeLastEntry(ToLongFunction<RaftLog> position) {
     Optional<RaftServer.Division> own = asVoter();
-    TermIndex last = lastEntry; // read after asVoter(): null until that replica has a log
+    TermIndex last = lastEntry; // read after asVoter(), as starting a replica resets it
     if (own.isEmpty() || last == null) {
       return OptionalLong.empty();
     }
@@ -462,7 +468,7 @@ public final class ReplicaGroup {
         && !transport.isRefusing(RaftPeerId.valueOf(follower.getId().getId()));
   }
 
-  /** Empty unless this node is the leader. */
+  /** The status of each follower; empty unless this node is the leader. */
   private static Stream<ServerRpcProto> followers(RaftServer.Division own) {
     return own.getInfo().getRoleInfoProto().getLeaderInfo().getFollowerInfoList().stream();
   }
@@ -489,7 +495,7 @@ public final class ReplicaGroup {
 
   private void onReply(Proposal proposal, Throwable failure) {
     if (failure instanceof NotLeaderException) {
-      return; // the proposal may still commit; it fails when the ownership ends
+      return; // the proposal may still commit; losing the leadership fails it later
     } else if (failure != null) {
       proposal.failed(new IOException("Raft has rejected the write: " + failure, failure));
     }

@@ -77,7 +77,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private static final int COPIED_MAX = 99; // percent; below 100 because the total is an estimate
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** A catch-up is considered finished when the replica has not requested a page for this long. */
+  /** Another replica's catch-up counts as finished once it has requested no page for this long. */
   private static final long CATCH_UP_IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private static final Backoff CATCH_UP_BACKOFF =
@@ -99,7 +99,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private static final int TRIMS_PER_RESIZE = 60;
 
   /**
-   * The store's size is measured again after this many times the duration of the last measurement.
+   * Limits the cost of measuring the store's size: the pause between measurements is this many
+   * times as long as the last measurement took.
    */
   private static final int MEASUREMENT_REST_FACTOR = 500;
 
@@ -118,8 +119,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
   private final AtomicLong bytes = new AtomicLong(); // of all applied entries, uncompressed
   private final AtomicLong expandedBytes = new AtomicLong(); // decompressed, but not yet stored
-  private volatile long bytesDurable; // total size up to the last durable entry
-  private long bytesAtTrim; // total size up to the next purge index
+  private volatile long bytesDurable; // value of bytes at the last durable entry
+  private long bytesAtTrim; // value of bytes at the entry nextTrim
   private long bytesTrimmed;
   private long nextTrim = RaftLog.INVALID_LOG_INDEX;
   private int trims; // used by one thread
@@ -139,7 +140,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private volatile boolean isCopying;
   private volatile long appliedBefore = RaftLog.INVALID_LOG_INDEX;
 
-  /** Creates the state machine of a group, which this node bootstraps if its claim says so. */
+  /**
+   * Creates the state machine of a group. It bootstraps the group if this node is an initial member
+   * that has not done so yet.
+   */
   public ReplicaStateMachine(
       EmbeddedStore store,
       ReplicaGroup group,
@@ -209,7 +213,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Applies an entry atomically: state that is stored or copied must match the last applied entry.
+   * Applies an entry. Synchronized so that an fsync or a snapshot never sees a partly applied
+   * entry.
    */
   private synchronized CompletableFuture<Message> apply(LogEntryProto entry) {
     ByteBuffer content =
@@ -270,8 +275,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Applies a new cluster map. If it splits this group, the new group's data is fsynced first,
-   * because this group will never replay that data again.
+   * Applies a new cluster map. If it splits this group, the store is fsynced first, because this
+   * group's Raft log can no longer restore the data that moves to the new group after a crash.
    */
   private void onMap(ClusterMap map) {
     if (!identity.current().splits(group.number(), map)) {
@@ -281,8 +286,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     int child = map.groups().size() - 1;
     applying.join();
     store.syncAll();
-    // Check for damaged logs, which any failed write or fsync causes. The store's health is
-    // not used here, because it also reflects a slow fsync.
+    // The new group's data is complete unless one of its logs is damaged, which any failed
+    // write or fsync causes. The store's health is no guide, because a slow fsync affects it.
     boolean hasData = damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
     try {
       identity.update(own -> own.splitting(group.number(), map, hasData));
@@ -352,7 +357,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     boolean isInLog = // a leader may have applied entries that only its followers have fsynced
         division().getRaftLog().getFlushIndex() >= applied.getIndex();
     synchronized (marking) {
-      // A catch-up may have deleted some of these logs in the meantime.
+      // Skip the update if a catch-up has started, because it may have deleted logs in lengths.
       if (isInLog && !isClosed && isIntact() && !isCopying && catchUpIndex == before) {
         writeMark(applied, lengths);
         bytesDurable = now.bytes();
@@ -392,8 +397,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
               || (isResizing && bytes.get() - bytesTrimmed >= 2 * kept);
-      // Do not purge until a catch-up has resumed: Ratis would treat the copied state as
-      // committed and search for its entries forever.
+      // Do not purge the Raft log during or right after a catch-up, until replication has resumed.
+      // Ratis would treat the copied state as committed, and search the log forever for entries
+      // that this replica never received.
       if (durable == null || !isLong || isClosed || isCopying || awaitsResume()) {
         return;
       }
@@ -411,15 +417,15 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       storeBytes = StoreCopy.diskBytes(store, ids());
       measureAtNanos = begun + MEASUREMENT_REST_FACTOR * (System.nanoTime() - begun);
     }
-    if (isResizing) { // copying a small store costs no more than reading the same amount of log
+    if (isResizing) { // cap the log at the store's size: copying the store is then as cheap
       usefulLogBytes = Math.max(LOG_BYTES_MIN, storeBytes);
     }
     long enough = Math.min(budget.keptLogBytes(), usefulLogBytes);
     if (!isServingCatchUp()) {
       return enough;
     }
-    // Retain more of the log during a catch-up. If the entries since its start were purged,
-    // the other replica would need a second, shorter catch-up.
+    // Retain more of the Raft log while another replica is catching up from this one. That
+    // replica needs the entries written since its catch-up began, or it must catch up again.
     return Math.max(enough, Math.min(storeBytes, DiskSpace.of(store).freeBytes() / 4));
   }
 
@@ -452,15 +458,15 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * The state that another replica reaches by a {@link CatchUp} from this one. Entries applied here
-   * during the catch-up are replayed after it.
+   * The state that another replica reaches by a {@link CatchUp} from this one. It then replays the
+   * Raft entries that were committed during the catch-up.
    *
    * @param term the term of the last entry known to be in the store
    * @param index the index of that entry
    * @param bytes the approximate size of the group's logs before compression
    * @param ids the persistence IDs of the group
    * @param groups the source's {@link GroupKeys#groups}
-   * @param map includes all maps up to that entry
+   * @param map the cluster map, including all changes up to that entry
    */
   public record Snapshot(
       long term, long index, long bytes, List<String> ids, int groups, ClusterMap map) {
@@ -491,11 +497,12 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Whether a log is intact and reaches {@code highest}, once {@code index} is applied.
+   * Whether this replica can repair another replica's log: the local log is intact and reaches
+   * sequence number {@code highest}, once Raft entry {@code index} is applied.
    *
    * @throws IOException if the local log is longer than {@code highest} but is marked as damaged,
-   *     which a single read error can cause. The caller must then wait, because the replica with
-   *     the longest log must be the first to fall back on its own data
+   *     which a single read error can cause. The caller must then retry. If no replica is intact,
+   *     the one with the longest log accepts what it can still read, and the others copy from it
    */
   boolean hasLog(String id, long highest, long index) throws IOException {
     var unused = appliedTo(index);
@@ -532,8 +539,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Call this after a read. Fails unless the replica still has all data that the group had when
-   * there were this many groups.
+   * Verifies that a completed read has missed no data. Fails if the replica is closed or catching
+   * up, or if its group has split since the cluster had {@code groups} groups.
    */
   public void checkHasAll(int groups) throws IOException {
     checkIsOpen(); // a node that has left the group deletes its logs
@@ -634,7 +641,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return catchingUp;
   }
 
-  /** Backs off, because the leader retries immediately. */
+  /**
+   * Logs a failed catch-up and sleeps, because the leader would otherwise restart it immediately.
+   */
   private void onCatchUpFailed(RaftMember leader, Exception cause) {
     if (!isClosed) {
       if (failedCatchUps.get() == 0) {
@@ -683,7 +692,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Fetches a snapshot's description, and releases the keys of any splits that the catch-up skips.
+   * Fetches the description of the leader's snapshot. If the leader has applied splits that this
+   * replica has not, this replica releases the topics and partitions that moved to other groups.
    */
   private Snapshot snapshotOf(RemoteReplica leader) throws IOException {
     Snapshot snapshot = leader.snapshot();
@@ -721,7 +731,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Waits for in-progress entries, which would otherwise modify the newer copied state. */
+  /**
+   * Waits until all committed entries in the local Raft log are applied, so that none of them can
+   * later modify the newer data that a catch-up copies.
+   */
   private void awaitApplied() throws IOException {
     RaftLog log = division().getRaftLog();
     long last = Math.min(log.getLastCommittedIndex(), log.getNextIndex() - 1);
@@ -737,12 +750,12 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Whether a store has been copied but Ratis has not been notified yet. */
+  /** Whether a catch-up has copied the leader's store, but Ratis has not been notified yet. */
   private boolean awaitsResume() {
     return durable != null && durable.compareTo(getLastAppliedTermIndex()) > 0;
   }
 
-  /** Fails after this node has left the group. */
+  /** The Ratis server's instance of this replica. Fails after this node has left the group. */
   public RaftServer.Division division() throws IOException {
     if (started == null) { // stays null if Raft could not open the group's files
       throw new IllegalStateException("Raft has not started " + getGroupId());
@@ -795,8 +808,9 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Sets the last Raft log index that may have been applied before this process started. Until
-   * replay reaches it, a log that was later deleted may appear damaged.
+   * Sets the last Raft log index that may have been applied before this process started. Repairs
+   * wait until replay reaches that index, because a store log that a replayed entry is about to
+   * delete may already be gone, and would look damaged.
    */
   void appliedBefore(long index) {
     appliedBefore = index;
@@ -822,9 +836,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     applied().join(); // a deletion may still be in progress
     reportDamage();
-    // All replicas repair logs in the same order, to avoid a deadlock; see hasLog.
+    // All replicas repair logs in the same order. Otherwise, two replicas could each wait for
+    // the other to repair a different log; see hasLog.
     for (Map.Entry<String, Long> log : new TreeMap<>(damaged()).entrySet()) {
-      synchronized (order) { // keeps the copy consistent; later changes are applied on top
+      synchronized (order) { // apply no Raft entries while the log is copied
         applying.join();
         if (isCopying
             || isClosed
@@ -845,7 +860,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         if (!remote.hasLog(id, highest, index)) {
           damaged++;
         } else {
-          // Not throttled, because the group applies no entries meanwhile.
+          // Copy without a rate limit, because this replica applies no entries meanwhile.
           catchUp(remote, index, Optional.empty()).replace(id, highest);
           LOG.info("Repaired {} with a copy from {}", id, other.node());
           return true;
@@ -899,7 +914,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return known == null ? null : files.snapshot(known);
   }
 
-  /** On a new leader, Ratis calls this before the leader accepts writes. */
+  /**
+   * Records the new leader. If that is this node, first fsyncs its vote; Ratis calls this before
+   * the leader accepts writes.
+   */
   @Override
   public void notifyLeaderChanged(RaftGroupMemberId member, RaftPeerId leader) {
     if (member.getPeerId().equals(leader)) {
@@ -913,7 +931,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     group.onLeaderChanged(leader == null ? "" : leader.toString());
   }
 
-  /** Ratis has delivered all entries of earlier terms, but the store may still be writing them. */
+  /**
+   * Reports this node as a ready leader once the store has written all entries of earlier terms.
+   * Ratis calls this as soon as it has passed them to the state machine.
+   */
   @Override
   public void notifyLeaderReady() {
     long term = started.getInfo().getCurrentTerm();

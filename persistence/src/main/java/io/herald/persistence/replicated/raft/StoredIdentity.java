@@ -82,7 +82,7 @@ public final class StoredIdentity {
     onChange.run();
   }
 
-  /** Makes everything that has been learned durable. */
+  /** Persists the identity, including any cluster maps that were merged only in memory. */
   public synchronized void flush() throws IOException {
     write(current());
   }

@@ -59,7 +59,10 @@ public record ReplicaSettings(
     return Math.max(BUFFER_BYTES_MIN, changeBytes + ENTRY_OVERHEAD_BYTES);
   }
 
-  /** The base for timeouts that should not scale with a long failure detection timeout. */
+  /**
+   * The failure detection timeout in milliseconds, capped at 3 s. Timeouts that must stay short
+   * even if {@code failureAfter} is long are derived from this.
+   */
   public long usualSilenceMillis() {
     return Math.min(USUAL_SILENCE_MILLIS, failureAfter.toMillis());
   }

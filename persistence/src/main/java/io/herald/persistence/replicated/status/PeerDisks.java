@@ -24,7 +24,7 @@ public interface PeerDisks {
    */
   boolean failOverIf(boolean isFull, long reserveBytes);
 
-  /** The disks on which low free space triggers the deletion of finished messages. */
+  /** The peers' disks on which low free space makes this node delete finished messages. */
   default List<Level> all() {
     return List.of();
   }
@@ -41,7 +41,7 @@ public interface PeerDisks {
     return true;
   }
 
-  /** Whether the writes of a topic or partition must reach a node in {@link #needed}. */
+  /** Whether a topic or partition rejects writes if the given node in {@link #needed} is full. */
   default boolean needs(String node, TopicOrPartition key) {
     return true;
   }

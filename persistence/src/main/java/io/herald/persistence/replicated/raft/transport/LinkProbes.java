@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
 public final class LinkProbes {
   private static final Logger LOG = LoggerFactory.getLogger(LinkProbes.class);
 
-  /** The number of rounds between probes, unless a node requests a measurement. */
+  /** The number of one-second rounds between probes, unless a node requests a measurement. */
   static final int ROUTINE_ROUNDS = 10;
 
   /**
@@ -73,8 +73,8 @@ public final class LinkProbes {
     /** Their current round-trip times. */
     ROUND_TRIPS,
     /**
-     * Their round-trip times under load. The requesting node's links may look slow only because it
-     * saturates them, as any other leader would.
+     * Their round-trip times under load. This makes the comparison fair if the requesting node's
+     * links are slow only because of a leader's traffic.
      */
     LOADED_ROUND_TRIPS
   }
@@ -84,7 +84,9 @@ public final class LinkProbes {
 
   private record Echo(Latencies latencies, String padding) {}
 
-  /** The samples are round trips in milliseconds, newest first. */
+  /**
+   * A peer's latest round-trip times in milliseconds, newest first, and the latencies it reported.
+   */
   private record Measurement(List<Long> samples, Latencies latencies) {
     Measurement then(Measurement next) {
       var all = Stream.concat(next.samples.stream(), samples.stream());
@@ -176,8 +178,8 @@ public final class LinkProbes {
   }
 
   /**
-   * The size of the next probe. A node that suspects its own links sends smaller load probes,
-   * because they compete with its Raft entries.
+   * The size of the next probe, in bytes. The node that requested a measurement under load sends
+   * smaller probes than its peers, because its probes compete with its own Raft entries.
    */
   private int probeBytes(Endpoint node, Request own, Map<Endpoint, Request> received) {
     if (received.containsValue(Request.LOADED_ROUND_TRIPS) && !received.containsKey(node)) {
@@ -186,7 +188,7 @@ public final class LinkProbes {
     return own == Request.LOADED_ROUND_TRIPS ? LOAD_BYTES / 4 : packetBytes;
   }
 
-  /** The result is null if the probe has failed. */
+  /** Records the result of a probe; {@code result} is null if the probe has failed. */
   private void onMeasured(Endpoint node, Measurement result) {
     if (result == null) {
       measurements.remove(node);

@@ -66,12 +66,12 @@ public final class RaftConnections implements AutoCloseable {
   /** The timeout for calls that neither transfer much data nor wait for a slow disk. */
   static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(3);
 
-  /** The timeout for all other calls. */
+  /** The timeout for calls that may transfer much data or wait for a slow disk. */
   static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
 
   /**
-   * Allows one SYN retransmission; after that, reconnecting is faster than waiting for the next
-   * one.
+   * The connect timeout, which allows one SYN retransmission. After that, a new attempt is faster
+   * than waiting for the next retransmission.
    */
   private static final Duration CONNECT_LIMIT = Duration.ofMillis(1500);
 
@@ -87,8 +87,8 @@ public final class RaftConnections implements AutoCloseable {
   private static final int KEEPALIVE_SECONDS = 1;
 
   /**
-   * How often to check for a closed port, because a dying process may close it after its
-   * connections.
+   * How many times to try a peer's port when checking for a crash. A dying process may close its
+   * connections shortly before it closes its listening socket.
    */
   private static final int PORT_CHECKS = 4;
 
@@ -211,13 +211,13 @@ public final class RaftConnections implements AutoCloseable {
         if (!connection.isAborted && !Thread.currentThread().isInterrupted()) {
           broken.add(node);
         }
-        // A restart of the peer closes all idle connections in the pool.
+        // Retry if a pooled connection failed, because the peer may simply have restarted.
         boolean isStale = old != null && !connection.isAborted;
         if (isStale && !Thread.currentThread().isInterrupted()) {
           continue;
         }
         if (System.nanoTime() - connection.deadline > 0) {
-          unused.forEach(Connection::close); // they may all be dead
+          unused.forEach(Connection::close); // the node's idle connections may be dead too
         }
         throw new IOException(node + " is not responding", failure);
       }
@@ -313,7 +313,10 @@ public final class RaftConnections implements AutoCloseable {
     return false;
   }
 
-  /** The nodes with which only probes may be exchanged. {@link LinkProbes} changes this set. */
+  /**
+   * The nodes whose links lose large packets, so that all calls except probes are rejected. {@link
+   * LinkProbes} changes this set.
+   */
   Set<Endpoint> cutLinks() {
     return cutLinks;
   }
@@ -478,7 +481,10 @@ public final class RaftConnections implements AutoCloseable {
     incoming.forEach(Connection::close);
   }
 
-  /** Does not interrupt threads, because an interrupt would close the files they are reading. */
+  /**
+   * Closes all connections. Does not interrupt threads, because an interrupt would close the files
+   * they are reading.
+   */
   @Override
   public void close() throws IOException {
     stopListening();

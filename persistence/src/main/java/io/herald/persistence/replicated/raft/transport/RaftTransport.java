@@ -81,7 +81,7 @@ public final class RaftTransport
   private final Map<List<?>, Object> readLocks = new ConcurrentHashMap<>();
   private final IncomingRequests incoming = new IncomingRequests(RESPONSE_TIMEOUT, LONG_TIMEOUT);
   private final LinkProbes probes;
-  private final Set<Endpoint> suspects = ConcurrentHashMap.newKeySet(); // being checked for a crash
+  private final Set<Endpoint> suspects = ConcurrentHashMap.newKeySet(); // nodes in a crash check
   private volatile RaftServer server;
 
   /**
@@ -252,7 +252,10 @@ public final class RaftTransport
     return node;
   }
 
-  /** Uses a long timeout to tolerate a slow disk or network, as long as the follower is alive. */
+  /**
+   * Sends entries to a follower. Uses a long timeout to tolerate a slow disk or network, as long as
+   * the follower responds to heartbeats.
+   */
   @Override
   public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
       throws IOException {
@@ -309,8 +312,9 @@ public final class RaftTransport
   }
 
   /**
-   * Reports a failure as a rejection. After an immediate exception, Ratis sets no timeout on the
-   * leadership transfer, and this leader would reject writes for the rest of its term.
+   * Asks a follower to start an election, and returns a rejection instead of throwing if the call
+   * fails. After an immediate exception, Ratis sets no timeout on the leadership transfer, and this
+   * leader would reject writes for the rest of its term.
    */
   @Override
   public StartLeaderElectionReplyProto startLeaderElection(
@@ -355,7 +359,7 @@ public final class RaftTransport
     return nextReads.computeIfAbsent(leader, first -> connections.async(read));
   }
 
-  /** Aborts as soon as the group's leader changes. */
+  /** Calls the group's leader, and aborts the call as soon as the leader changes. */
   private byte[] callLeader(RaftRpcRequestProto to, Kind kind, MessageLite request)
       throws IOException {
     Division own = server.getDivision(group(to));
@@ -440,7 +444,10 @@ public final class RaftTransport
     return IncomingRequests.await(read, RESPONSE_TIMEOUT);
   }
 
-  /** Speeds up a linearizable read if this node leads the group. The read must have a timeout. */
+  /**
+   * Speeds up a linearizable read by sending heartbeats until it completes, if this node leads the
+   * group. The read must have a timeout.
+   */
   public void confirm(CompletableFuture<?> read, RaftGroupId group) {
     AppenderCalls.heartbeatUntil(
         read,

@@ -39,7 +39,7 @@ public final class StatusExchange {
   private final Endpoint self;
   private final RaftConnections connections;
 
-  /** The last report with a status from each node that responds. */
+  /** For each responding node, its latest report that included a full status. */
   private final Map<Endpoint, Report> received = new ConcurrentHashMap<>();
 
   // The next two fields are guarded by this object's lock. The version starts at a random
@@ -92,7 +92,11 @@ public final class StatusExchange {
             : service.status(Json.read(decode(request), Poll.class)));
   }
 
-  /** Responds to a poll; {@code own} has a map only if the sender needs it. */
+  /**
+   * Builds the response to a poll, omitting the status if the sender already has it.
+   *
+   * @param own this node's status; includes the cluster map only if the sender's copy differs
+   */
   public synchronized Report report(Poll poll, NodeStatus own) {
     NodeStatus versioned = own.withoutMap(Optional.empty());
     if (!versioned.equals(reported)) {

@@ -35,9 +35,9 @@ public final class AppenderCalls {
   private AppenderCalls() {}
 
   /**
-   * Triggers heartbeats until a linearizable read has been confirmed. Ratis triggers only one, and
-   * ignores the reply if the appender sent that heartbeat too soon. The read would then wait for
-   * the next regular heartbeat.
+   * Triggers heartbeats until a majority has confirmed a linearizable read. Ratis triggers only one
+   * heartbeat, and ignores its reply if it was sent before the read was registered. The read would
+   * then wait for the next regular heartbeat.
    */
   public static void heartbeatUntil(CompletableFuture<?> read, List<LogAppender> appenders) {
     SOON.execute(
@@ -99,12 +99,13 @@ public final class AppenderCalls {
       throws IOException {
     TermIndex first = appender.shouldNotifyToInstallSnapshot();
     if (first != null && first.getIndex() > 0 && appender.getPrevious(first.getIndex()) == null) {
-      // Ratis cannot send this entry, so a snapshot that ends just before it is too old.
+      // Ask for a snapshot that includes the first entry of the log. Ratis cannot send that
+      // entry itself, because it no longer knows the entry before it.
       first = TermIndex.valueOf(first.getTerm(), first.getIndex() + 1);
     }
 
     var request = first == null ? null : appender.newInstallSnapshotNotificationRequest(first);
-    if (request == null || !appender.isRunning()) { // if deposed, it would carry the new term
+    if (request == null || !appender.isRunning()) { // a deposed leader must not send it
       throw new IOException("the follower no longer needs a snapshot from this node");
     }
     boolean isInstalled = false;
@@ -127,7 +128,8 @@ public final class AppenderCalls {
 
   /**
    * Makes Ratis check whether a joining follower has timed out, after a call to it has failed. A
-   * busy leader never checks, and would reject all further membership changes.
+   * busy leader never runs that check itself, so the join would stay pending and block all further
+   * membership changes.
    */
   public static void checkJoining(LogAppender appender) {
     if (appender.getLeaderState().isFollowerBootstrapping(appender.getFollower())) {

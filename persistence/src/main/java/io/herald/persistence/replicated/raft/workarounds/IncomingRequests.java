@@ -92,14 +92,14 @@ public final class IncomingRequests {
     return vote;
   }
 
-  /** Runs any other request that depends on the group's log. */
+  /** Runs a request that depends on the group's Raft log, serialized with its appends and votes. */
   public <T> T inOrder(Division own, Blocking<T> request) throws IOException {
     return runSerialized(own, () -> completedFuture(request.run()));
   }
 
   /**
-   * Runs a step after the group's previous step has completed, even if that step's caller has timed
-   * out.
+   * Runs a group's requests one at a time. Each waits until the previous request has completed,
+   * even if that request's caller has timed out.
    */
   private <T> T runSerialized(Division own, Blocking<CompletableFuture<T>> step)
       throws IOException {

@@ -29,7 +29,8 @@ public final class Nomination {
   private Nomination() {}
 
   /**
-   * The request for the other follower. No other request may change the group's log concurrently.
+   * Builds the request that asks the other follower to start an election. No other request may
+   * change the group's log concurrently.
    *
    * @return empty unless this replica follows {@code leader} in a group of three
    */
@@ -52,7 +53,10 @@ public final class Nomination {
                     sender, nominee, required(last, own.getId(), nominee)));
   }
 
-  /** Whether this replica's log is long enough. Ratis checks that too, but logs a warning. */
+  /**
+   * Whether this replica's log reaches the entry that a nomination requires. Ratis checks this too,
+   * but logs a warning if the check fails.
+   */
   public static boolean qualifies(Division own, StartLeaderElectionRequestProto nomination) {
     TermIndex last = own.getRaftLog().getLastEntryTermIndex();
     return last != null && last.compareTo(TermIndex.valueOf(nomination.getLeaderLastEntry())) >= 0;

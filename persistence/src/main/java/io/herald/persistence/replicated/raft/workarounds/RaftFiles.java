@@ -78,17 +78,17 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Describes a snapshot that has no files. The default appender fails unless it can open at least
-   * one, so this names a file that always exists. Nothing is read from it.
+   * Describes a snapshot that has no files. The default Ratis log appender fails unless it can open
+   * at least one file, so the result names a placeholder that always exists and is never read.
    */
   public SnapshotInfo snapshot(TermIndex last) {
     return new FileListSnapshotInfo(List.of(placeholder), last);
   }
 
   /**
-   * Called before Ratis reads its log, because the previous process's writes may be only in the
-   * page cache. An earlier fsync may also have failed, which makes the next one a no-op, so the
-   * open segment is rewritten in place.
+   * Fsyncs the group's files before Ratis reads its log, because the previous process's writes may
+   * be only in the page cache. The open segment is first rewritten in place, because Linux does not
+   * write pages again after an fsync has failed.
    */
   public void makeDurable() throws IOException {
     for (Path segment : openSegment().stream().toList()) {
@@ -246,7 +246,7 @@ public final class RaftFiles implements StateMachine.DataApi {
       if (!isFromCatchUp) {
         throw new DamagedException(group, next);
       }
-      // The node stopped before Ratis had dropped the log that the catch-up replaces.
+      // Delete the old log that a catch-up has superseded. The node stopped before Ratis did so.
       for (Segment obsolete : segments(group)) {
         Files.delete(obsolete.file());
       }
@@ -256,8 +256,8 @@ public final class RaftFiles implements StateMachine.DataApi {
 
   /**
    * Fails if an intact entry follows what {@link #read} treats as a torn tail, which suggests
-   * corruption. A power failure can leave the same pattern, so check only the last remaining copy
-   * of a log.
+   * corruption. A power failure can leave the same pattern harmlessly, so call this only if no
+   * other replica of the log remains.
    */
   public static void checkTail(Path group) throws IOException {
     for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
@@ -268,7 +268,7 @@ public final class RaftFiles implements StateMachine.DataApi {
         end = bytes.position();
       }
       for (int tag = end; tag < bytes.limit(); tag++) {
-        if (bytes.get(tag) == TERM_TAG) { // a checksum at every position would take too long
+        if (bytes.get(tag) == TERM_TAG) { // cheaper than a checksum at every position
           for (int begin = Math.max(end, tag - LENGTH_BYTES_MAX); begin < tag; begin++) {
             if (entry(bytes.position(begin)) != null) {
               throw new DamagedException(group, next);
@@ -280,8 +280,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Ratis truncates a segment that conflicts with the leader's log, and renames it, without an
-   * fsync. After a power failure, the discarded entries may be back under the new name.
+   * Repeats a truncation that a power failure has undone. Ratis truncates and renames a segment
+   * that conflicts with the leader's log without an fsync, so the discarded entries may reappear.
    */
   private static void truncateAgain(Segment segment, long length) throws IOException {
     try (FileChannel file = FileChannel.open(segment.file(), StandardOpenOption.WRITE)) {
@@ -357,8 +357,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Called when Ratis truncates entries that conflict with the leader's log. The next segment may
-   * reuse the name of a deleted one.
+   * Called when Ratis truncates entries that conflict with the leader's log. Makes the next flush
+   * fsync the directory again, because the next segment may reuse the name of a deleted one.
    *
    * @return a future that Ratis waits for on the writer thread after deleting the files
    */

@@ -55,7 +55,7 @@ public final class RatisInternals {
    * itself. Does nothing while there is no leader.
    */
   public static void resumeAfter(Division own, TermIndex snapshot) throws IOException {
-    long term = own.getInfo().getCurrentTerm(); // read first: must not be newer than the leader
+    long term = own.getInfo().getCurrentTerm(); // read first, so it is at most the leader's term
     RaftPeerId leader = own.getInfo().getLeaderId();
     if (leader == null) {
       return;

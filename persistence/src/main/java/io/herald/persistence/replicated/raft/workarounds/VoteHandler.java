@@ -42,8 +42,8 @@ final class VoteHandler {
       return ratis.requestVote(request);
     }
     if (own.getInfo().getLifeCycleState() == LifeCycle.State.STARTING) {
-      // A replica that is listed in its own configuration must start now, because it may be the
-      // only viable candidate.
+      // Answer a pre-vote without starting the replica, unless its own configuration lists it.
+      // A listed replica must start now, because it may be the only viable candidate.
       if (request.getPreVote() && !isListed(own.getRaftConf().getCurrentPeers(), own.getId())) {
         return preVote(own, last, request);
       }
@@ -53,8 +53,8 @@ final class VoteHandler {
     if (isListed(own.getRaftConf().getAllPeers(), candidate)) {
       return ratis.requestVote(request);
     }
-    // Ratis rejects an unlisted candidate, so record the vote as one for this replica.
-    // That still rules out any other vote in this term.
+    // Ratis rejects a candidate that is not in this replica's configuration, so have it record
+    // the vote as a vote for this replica itself. That still prevents a second vote in this term.
     var forItself =
         request.getServerRequest().toBuilder().setRequestorId(own.getId().toByteString());
     return ratis.requestVote(request.toBuilder().setServerRequest(forItself).build());
