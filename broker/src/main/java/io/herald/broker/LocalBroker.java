@@ -117,8 +117,9 @@ public final class LocalBroker implements Broker {
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
 
   /**
-   * The longest that a stats request waits for up-to-date counters on a node with more than {@code
-   * AWAITED_TOPICS_MAX} topics. Such a node responds without waiting for all topics to load.
+   * The longest that a stats request for all topics waits for up-to-date counters if the node has
+   * had more than {@code AWAITED_TOPICS_MAX} topics to load. Such a node responds without waiting
+   * for all of them to load.
    */
   private static final Duration MANY_TOPICS_LIMIT = Duration.ofMillis(200);
 

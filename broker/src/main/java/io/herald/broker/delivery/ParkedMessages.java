@@ -137,7 +137,8 @@ public final class ParkedMessages {
 
   /**
    * Called at the start of {@link ChannelLedger#offer}. Returns a cutoff time, at most {@code
-   * dueMillis}: the caller must pass every deferred message that is due after it to {@link #park}.
+   * dueMillis}: for each deferred message that is due after it, the caller must call {@link #park}
+   * or {@link #close}.
    */
   long passUpTo(long dueMillis) {
     if (open == null) {

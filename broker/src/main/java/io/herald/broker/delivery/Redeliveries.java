@@ -52,9 +52,9 @@ final class Redeliveries {
   static final int WAITING_MAX = 1_000_000;
 
   /**
-   * The maximum number of unfinished messages that get a slot in the ledger during recovery; the
-   * rest are tracked only by offset. Messages whose attempts or due time are stored always get a
-   * slot.
+   * The maximum number of ledger slots that recovery creates for unfinished messages without stored
+   * attempts or a due time; the rest are tracked only by offset. Messages with stored attempts or a
+   * due time always get a slot and do not count toward this limit.
    */
   private static final int RECOVERED_MAX = UnfinishedMessages.RING_MAX;
 

@@ -123,8 +123,8 @@ final class Passivation {
       reply(command, false);
     } else {
       long asked = commands + 1;
-      // If the partition handles another command before its channels reply, treat it as
-      // busy, because that command may have given the channels new work.
+      // Unless this is only a query, treat the partition as busy if it handles another command
+      // before its channels reply, because that command may have given the channels new work.
       log.when(
           channels.nextChannelWork(),
           (due, failure) ->
