@@ -41,7 +41,7 @@ public final class AkkaStartupLog {
     set(null, PORTS);
   }
 
-  /** Re-enables Akka's cluster, stream and remoting logs once remoting has started. */
+  /** Re-enables the cluster, stream and remoting logs of Akka once remoting has started. */
   public static void restore() {
     set(null, REPORTED_BY_HERALD);
     set(null, LOGGERS); // null inherits the parent logger's level

@@ -552,7 +552,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Removes a persistence ID's entry from {@code slots}, unless the entry has been used to change
+   * Removes a persistence ID's entry from {@link #slots}, unless the entry has been used to change
    * the log. Otherwise entries would accumulate for purged or unknown IDs, which are rarely used
    * again.
    */

@@ -32,8 +32,8 @@ final class LeaderRanking {
   private static final int LOADING_FACTOR = 3;
 
   /**
-   * A member counts as faster only if the other's commit time exceeds this multiple of its own by
-   * more than {@code SLOWER_MILLIS}. The margin is large because a transfer restarts the group's
+   * A member counts as faster only if the other's commit time exceeds this multiple of the member's
+   * by more than {@code SLOWER_MILLIS}. The margin is large because a transfer restarts the group's
    * topics.
    */
   private static final int SLOWER_FACTOR = 3;
