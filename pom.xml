@@ -32,6 +32,7 @@
 
   <!-- In dependency order: a module uses only modules above it (see ARCHITECTURE.md). -->
   <modules>
+    <module>common</module>
     <module>protocol</module>
     <module>testkit</module>
     <module>client</module>
@@ -489,6 +490,11 @@
             <artifactId>log4j-core</artifactId>
           </exclusion>
         </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>io.herald</groupId>
+        <artifactId>herald-common</artifactId>
+        <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>io.herald</groupId>

@@ -21,14 +21,12 @@
 
   <dependencies>
     <dependency>
+      <groupId>io.herald</groupId>
+      <artifactId>herald-common</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-    </dependency>
-    <!-- Only for RegexSet, which clients do not use. -->
-    <dependency>
-      <groupId>com.google.re2j</groupId>
-      <artifactId>re2j</artifactId>
-      <optional>true</optional>
     </dependency>
     <!-- Only for the otlp package, which clients do not use. -->
     <dependency>

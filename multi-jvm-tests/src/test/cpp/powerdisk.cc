@@ -484,25 +484,25 @@ class Operation {
     string path = nodeOf(number)->path() + (name ? string("/") + name : "");
     counts[what]++;
     if (isReadOnly) {
-      refuse(EROFS);
+      reject(EROFS);
     } else if (cutting.hits(what + " " + path) && cutting.left == 0) {
       cut(cutMode, cutSeed, "at " + what + " " + path);
-      refuse(EIO);
+      reject(EIO);
     }
   }
 
   bool needsPower() {
-    if (!isOn) refuse(EIO);
+    if (!isOn) reject(EIO);
     return isPossible;
   }
 
   // For operations that need a handle opened since the last cut.
   bool needs(const Handle& handle) {
-    if (isPossible && (!isOn || handle.life != life)) refuse(EIO);
+    if (isPossible && (!isOn || handle.life != life)) reject(EIO);
     return isPossible;
   }
 
-  void refuse(int error) {
+  void reject(int error) {
     isPossible = false;
     end(error);
   }

@@ -6,8 +6,8 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.stats.TopicStats;
+import io.herald.common.retry.LogLimit;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -113,8 +113,8 @@ final class Backlog {
         .handleAsync(
             (results, failure) -> {
               boolean isDeleted =
-                  BrokerException.unwrap(failure) instanceof BrokerException refusal
-                      && refusal.reason() == Reason.TOPIC_NOT_FOUND;
+                  BrokerException.unwrap(failure) instanceof BrokerException rejection
+                      && rejection.reason() == Reason.TOPIC_NOT_FOUND;
               if (failure != null && !isDeleted) {
                 throw new CompletionException(failure);
               }

@@ -100,8 +100,8 @@ final class CassandraCommand implements Callable<Integer> {
     CassandraOptions options =
         new CassandraOptions(dataPath, port, storagePort, commitLogSync, heapMebibytes, List.of());
     try {
-      refuseTaken(port);
-      refuseTaken(storagePort);
+      rejectTaken(port);
+      rejectTaken(storagePort);
       return run(options);
     } catch (IOException failure) {
       err.println("herald: cannot start Cassandra: " + words(failure));
@@ -117,7 +117,7 @@ final class CassandraCommand implements Callable<Integer> {
     }
   }
 
-  private static void refuseTaken(int port) throws IOException {
+  private static void rejectTaken(int port) throws IOException {
     try (ServerSocket socket = new ServerSocket()) {
       socket.setReuseAddress(true);
       socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));

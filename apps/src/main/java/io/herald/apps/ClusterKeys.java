@@ -8,8 +8,8 @@ import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.ClusterSettings;
-import io.herald.protocol.retry.LogLimit;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.Principal;
@@ -134,15 +134,15 @@ final class ClusterKeys {
   }
 
   /** Counts an incoming connection that was rejected. */
-  void countRefusal() {
+  void countRejection() {
     if (rejections != null) {
       rejections.count(Port.CLUSTER, Reason.TLS_HANDSHAKE);
     }
   }
 
   /** Counts a rejected connection and logs the reason. The log is rate-limited. */
-  void refused(Throwable failure) {
-    countRefusal();
+  void rejected(Throwable failure) {
+    countRejection();
     String ending = incoming.suffix(System.nanoTime());
     if (ending != null) {
       String reason = reason(failure);
@@ -153,7 +153,7 @@ final class ClusterKeys {
       if (reason.contains("timed out")) {
         advice = "If the other side is a node, the network or one of the machines is overloaded";
       }
-      LOG.warn("Refused a connection to the cluster port: {}. {}{}", reason, advice, ending);
+      LOG.warn("Rejected a connection to the cluster port: {}. {}{}", reason, advice, ending);
     }
   }
 
@@ -183,8 +183,8 @@ final class ClusterKeys {
       } else {
         keys.authorities().get().checkServerTrusted(chain, type);
       }
-    } catch (CertificateException refused) {
-      throw new CertificateException(difference(chain[0]) + reason(refused));
+    } catch (CertificateException rejected) {
+      throw new CertificateException(difference(chain[0]) + reason(rejected));
     }
   }
 
@@ -304,17 +304,17 @@ final class ClusterKeys {
         throws CertificateException {
       try {
         check(chain, type, false);
-      } catch (CertificateException refused) {
+      } catch (CertificateException rejected) {
         String ending = outgoing.suffix(System.nanoTime());
         if (ending != null) {
           LOG.warn(
               "Cannot use the node at {}:{}, because {}; retrying{}",
               handshake.getPeerHost(),
               handshake.getPeerPort(),
-              refused.getMessage(),
+              rejected.getMessage(),
               ending);
         }
-        throw refused;
+        throw rejected;
       }
     }
 

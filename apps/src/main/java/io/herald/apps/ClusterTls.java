@@ -18,8 +18,8 @@ import akka.stream.impl.io.TLSActor;
 import akka.stream.javadsl.Source;
 import com.typesafe.config.Config;
 import io.herald.broker.transport.TlsLayer;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
-import io.herald.protocol.retry.LogLimit;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -242,10 +242,10 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
             engine,
             failure -> {
               unfinished.decrementAndGet();
-              if (ownName.hasRefused) {
-                keys.countRefusal();
+              if (ownName.hasRejected) {
+                keys.countRejection();
               } else {
-                failure.ifPresent(keys::refused);
+                failure.ifPresent(keys::rejected);
               }
             });
     endUnlessFinished(observed);
@@ -255,7 +255,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
   /** Accepts peers that request this node's host name or send none. */
   private final class OwnName extends SNIMatcher {
     private final String host;
-    volatile boolean hasRefused;
+    volatile boolean hasRejected;
 
     OwnName(String host) {
       super(StandardConstants.SNI_HOST_NAME);
@@ -264,18 +264,18 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
     @Override
     public boolean matches(SNIServerName wanted) {
-      hasRefused = !serverNames(host).contains(wanted);
-      String ending = hasRefused ? misdirected.suffix(System.nanoTime()) : null;
+      hasRejected = !serverNames(host).contains(wanted);
+      String ending = hasRejected ? misdirected.suffix(System.nanoTime()) : null;
       if (ending != null) {
         LOG.warn(
-            "Refused a connection to the cluster port that was meant for {}, because this node is"
+            "Rejected a connection to the cluster port that was meant for {}, because this node is"
                 + " {}; the caller will resolve the name again. If this persists, check DNS, and"
                 + " that each --cluster-seed is written exactly as that node's --cluster-address{}",
             new String(wanted.getEncoded(), StandardCharsets.US_ASCII),
             host,
             ending);
       }
-      return !hasRefused;
+      return !hasRejected;
     }
   }
 
@@ -522,9 +522,9 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
         throws SSLException {
       SSLEngineResult result = observe(() -> engine.unwrap(from, to, offset, length));
       if (!isOver.get() && result.bytesConsumed() > 0 && ++records > TlsLayer.CONTROL_RECORDS_MAX) {
-        var refusal = new SSLException("the handshake has too many records");
-        end(Optional.of(refusal));
-        throw refusal;
+        var rejection = new SSLException("the handshake has too many records");
+        end(Optional.of(rejection));
+        throw rejection;
       }
       return result;
     }

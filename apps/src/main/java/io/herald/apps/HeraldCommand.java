@@ -20,13 +20,13 @@ import io.herald.apps.admin.TokenCommand;
 import io.herald.apps.admin.TopicCommand;
 import io.herald.apps.admin.TraceCommand;
 import io.herald.apps.admin.VerifyCommand;
+import io.herald.common.text.NameSuggestion;
+import io.herald.common.text.Printable;
+import io.herald.common.text.Terminal;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsHelp;
-import io.herald.protocol.text.NameSuggestion;
-import io.herald.protocol.text.Printable;
-import io.herald.protocol.text.Terminal;
 import io.herald.tools.PipeCommand;
 import io.herald.tools.Tools;
 import io.herald.tools.pipe.PartOptions;
@@ -225,15 +225,15 @@ final class HeraldCommand implements Runnable {
     configured(herald);
     herald.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     herald.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
-    herald.setParameterExceptionHandler((wrong, given) -> refuse(err, misuse(wrong)));
+    herald.setParameterExceptionHandler((wrong, given) -> reject(err, misuse(wrong)));
     herald.setExecutionExceptionHandler(
         (failure, command, result) -> {
           if (failure instanceof SettingException) {
-            return refuse(err, failure.getMessage());
+            return reject(err, failure.getMessage());
           }
-          if (failure instanceof NodeException refusal) {
-            refuse(err, refusal.getMessage());
-            return refusal.exitCode();
+          if (failure instanceof NodeException rejection) {
+            reject(err, rejection.getMessage());
+            return rejection.exitCode();
           }
           failure.printStackTrace(err); // picocli would print the message unescaped
           return FAILED;
@@ -257,8 +257,8 @@ final class HeraldCommand implements Runnable {
       StartCommand start, Program program, List<String> flags, PrintStream err) {
     try {
       return start.run(program, flags);
-    } catch (SettingException refused) {
-      return refuse(err, refused.getMessage());
+    } catch (SettingException rejected) {
+      return reject(err, rejected.getMessage());
     } catch (InterruptedException | RuntimeException failure) {
       failure.printStackTrace(err);
       return FAILED;
@@ -492,7 +492,7 @@ final class HeraldCommand implements Runnable {
     return what + " '" + given + "': " + hint;
   }
 
-  private static int refuse(PrintStream err, String problem) {
+  private static int reject(PrintStream err, String problem) {
     err.println("herald: " + Printable.of(problem));
     return USAGE_ERROR;
   }

@@ -114,9 +114,9 @@ final class HttpEndpoints {
     if (HttpPort.NSQD_TLS.requirements(settings).isOpen() && httpsAddress.isPresent()) {
       https = open(server, HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
     }
-    boolean isRefused = HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
+    boolean isRejected = HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
     HttpSite plain =
-        isRefused ? withLookup(requiringTls(own::routes), requiringTls(nsqlookupd)) : nsqd;
+        isRejected ? withLookup(requiringTls(own::routes), requiringTls(nsqlookupd)) : nsqd;
     http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
     Optional<Endpoint> lookupAddress = settings.lookup().lookupHttpAddress();
     if (lookupAddress.isPresent()) {

@@ -3,10 +3,10 @@ package io.herald.apps;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.common.file.FileStatus;
 import io.herald.config.NodeSettings;
 import io.herald.config.SettingException;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.protocol.file.FileStatus;
 import io.herald.tools.StopSignals;
 import java.io.IOException;
 import java.io.PrintStream;

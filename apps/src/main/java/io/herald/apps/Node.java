@@ -33,6 +33,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.text.GoDuration;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Host;
@@ -56,7 +57,6 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.VisitedSites;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -170,9 +170,9 @@ final class Node {
     directory = DataDirectory.open(settings.node().dataPath());
     try {
       nsqd = NsqdImport.find(loaded, Path.of("").toAbsolutePath());
-    } catch (RuntimeException refused) {
+    } catch (RuntimeException rejected) {
       directory.close();
-      throw refused;
+      throw rejected;
     }
     NodeClock.resume(settings.node().clockFile(), LOG::warn);
     store = NodeStore.of(settings, directory, keys);
@@ -315,8 +315,8 @@ final class Node {
                     spec.partitions(), spec.keyPartitions(), spec.isOrdered(), List.of()))
         .exceptionallyCompose(
             failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException refusal
-                        && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                BrokerException.unwrap(failure) instanceof BrokerException rejection
+                        && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
                     ? CompletableFuture.completedStage(Partitions.NONE)
                     : CompletableFuture.failedStage(failure));
   }
@@ -662,7 +662,7 @@ final class Node {
     try {
       await(what, shutdown.unlessEnded(stage), limit);
     } catch (IllegalStateException failure) {
-      throw failure.getCause() instanceof IllegalStateException refusal ? refusal : failure;
+      throw failure.getCause() instanceof IllegalStateException rejection ? rejection : failure;
     }
   }
 

@@ -1,13 +1,13 @@
 package io.herald.apps;
 
 import io.herald.cluster.membership.SharedState;
+import io.herald.common.file.FileStatus;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.Json;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -9,6 +9,7 @@ import io.herald.apps.admin.StandaloneRecovery;
 import io.herald.broker.BrokerStore;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.common.file.FileStatus;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
@@ -24,7 +25,6 @@ import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -108,7 +108,7 @@ final class ReplicatedNodeStore implements NodeStore {
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
         settings.store().catchUpRate(),
-        Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::refused)));
+        Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::rejected)));
   }
 
   /**

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.LogQueue;
+import io.herald.common.text.Printable;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsLoader;
-import io.herald.protocol.text.Printable;
 import io.herald.tools.StopSignals;
 import io.netty.channel.unix.Socket;
 import io.netty.channel.uring.IoUring;
@@ -113,8 +113,8 @@ final class StartCommand implements Callable<Integer> {
       LoadedSettings loaded = load(program, flags);
       LogFormat.apply(loaded.settings().node());
       server = start(program, loaded, signals);
-    } catch (SettingException refused) {
-      throw refused;
+    } catch (SettingException rejected) {
+      throw rejected;
     } catch (CancellationException drained) {
       return STOPPED;
     } catch (Exception failure) {
@@ -147,13 +147,13 @@ final class StartCommand implements Callable<Integer> {
     while (true) {
       try {
         return SettingsLoader.load(program, flags, environment);
-      } catch (SettingException refused) {
-        if (!refused.isTemporary()) {
-          throw refused;
+      } catch (SettingException rejected) {
+        if (!rejected.isTemporary()) {
+          throw rejected;
         }
-        if (!refused.getMessage().equals(printed)) {
-          PortCheck.reserve(refused.incomplete().orElseThrow()).close();
-          printed = refused.getMessage();
+        if (!rejected.getMessage().equals(printed)) {
+          PortCheck.reserve(rejected.incomplete().orElseThrow()).close();
+          printed = rejected.getMessage();
           err.println("herald: waiting: " + printed);
         }
         LockSupport.parkNanos(DNS_RETRY.toNanos());

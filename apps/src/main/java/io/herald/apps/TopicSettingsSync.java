@@ -94,8 +94,8 @@ public final class TopicSettingsSync {
         .thenApply(shown -> inheritable(broker.stats().topics().get(topic), shown.config()))
         .exceptionally(
             failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException refusal
-                        && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                BrokerException.unwrap(failure) instanceof BrokerException rejection
+                        && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
                     ? Listing.NONE
                     : Listing.incomplete(system.address() + ": " + failure.getMessage()));
   }

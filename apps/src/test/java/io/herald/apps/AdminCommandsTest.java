@@ -165,28 +165,28 @@ class AdminCommandsTest {
             "topic declared.events: channel a: skip=true, channel c created, partitions=3");
     assertThat(channels("declared.events")).containsExactly("a", "b", "c");
 
-    expectRefusal(file, "declared.events: {ordered: true}", "declared.events", "is not ordered");
-    expectRefusal(
+    expectRejection(file, "declared.events: {ordered: true}", "declared.events", "is not ordered");
+    expectRejection(
         file,
         "declared.orders: {ttl: 1h, channels: {billing: {order-by: publisher}}}",
         "needs a topic with one partition, not 2");
-    expectRefusal(
+    expectRejection(
         file,
         "declared.a: {ttl: x}\ndeclared.b: {channels: {c: }}\ndeclared.c: {partitions: 0}",
         "topic declared.a: ",
         "; topic declared.c: ");
     assertThat(channels("declared.b")).as("it is fine").containsExactly("c");
-    expectRefusal(file, "declared.d:\ndeclared e:", "TOPIC declared e: a name");
+    expectRejection(file, "declared.d:\ndeclared e:", "TOPIC declared e: a name");
     assertThat(topics()).doesNotContain("declared.d");
-    expectRefusal(
+    expectRejection(
         file, "declared.orders: {ttl: 1h}\ndeclared.orders: {}", "line 2: found duplicate");
-    expectRefusal(file, "declared.orders: &orders {channels: *orders}", "contains itself");
+    expectRejection(file, "declared.orders: &orders {channels: *orders}", "contains itself");
     Files.writeString(file, "declared.orders: {ttl: , channels: {billing: {dead-letter-topic: }}}");
     assertThat(lines("topic", "apply", apply)).containsExactly("topic declared.orders: unchanged");
     Files.writeString(file, "declared.name.only:");
     assertThat(lines("topic", "apply", apply)).containsExactly("topic declared.name.only: created");
-    expectRefusal(file, "declared.orders:\n  a: [", "topics.yaml, line 2: expected");
-    expectRefusal(
+    expectRejection(file, "declared.orders:\n  a: [", "topics.yaml, line 2: expected");
+    expectRejection(
         file, "- declared.orders", "topics.yaml: must be a map of topic names to settings");
   }
 
@@ -230,7 +230,7 @@ class AdminCommandsTest {
     }
   }
 
-  private void expectRefusal(Path file, String yaml, String... problem) throws Exception {
+  private void expectRejection(Path file, String yaml, String... problem) throws Exception {
     Files.writeString(file, yaml);
     err.reset();
     assertThat(herald("topic", "apply", file.toString())).isNotZero();

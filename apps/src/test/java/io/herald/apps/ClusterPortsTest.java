@@ -91,7 +91,7 @@ class ClusterPortsTest {
     assertThat(answers(own)).isTrue();
 
     assertThat(node.errors())
-        .anyMatch(line -> line.contains("Refused a connection to the cluster port: "))
+        .anyMatch(line -> line.contains("Rejected a connection to the cluster port: "))
         .allMatch(line -> line.matches("\\[herald\\] .*(INFO|WARN): .*"))
         .noneMatch(line -> line.contains(SECRET));
   }
@@ -165,7 +165,7 @@ class ClusterPortsTest {
 
   /** Whether the Raft port responds to a status request, which any authenticated peer may send. */
   private boolean answers(Optional<ClusterKeys> keys) throws GeneralSecurityException {
-    return answers(keys, own()); // so that the node has to refuse
+    return answers(keys, own()); // so that the node has to reject
   }
 
   private boolean answers(Optional<ClusterKeys> keys, ClusterKeys trusting)
@@ -185,7 +185,7 @@ class ClusterPortsTest {
       String status = frame(1, "{\"from\":\"a:1\",\"digest\":\"\",\"announces\":false}");
       socket.getOutputStream().write((hello + status).getBytes(UTF_8));
       return socket.getInputStream().read() == 0;
-    } catch (IOException refused) {
+    } catch (IOException rejected) {
       return false;
     }
   }

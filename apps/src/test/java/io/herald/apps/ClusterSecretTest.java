@@ -52,7 +52,7 @@ class ClusterSecretTest {
     try (CapturedLog seen = CapturedLog.all()) {
       Rejections rejections = new Rejections();
       keys.countIn(rejections);
-      keys.refused(new IllegalStateException(reason));
+      keys.rejected(new IllegalStateException(reason));
       assertThat(rejections.total(Rejections.Reason.TLS_HANDSHAKE)).isOne();
       assertThat(seen.lines())
           .filteredOn(line -> line.contains(reason))
@@ -76,7 +76,7 @@ class ClusterSecretTest {
           "WARN: Cannot use the node at %s, because %s; retrying"
               .formatted(seed.endpoint(), reason));
       expectLine(
-          "WARN: Refused a connection to the cluster port: the other side does not accept this"
+          "WARN: Rejected a connection to the cluster port: the other side does not accept this"
               + " node's key. All nodes of a cluster need the same --cluster-secret and"
               + " --cluster-name");
       assertThat(node.members()).isEmpty();

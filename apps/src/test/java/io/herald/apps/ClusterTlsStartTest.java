@@ -32,13 +32,13 @@ class ClusterTlsStartTest {
   @Test
   void filesThatCannotBeUsedAreNamed() throws IOException {
     ca.issue("another", KeyKind.EC_P256).writeKey(tls.resolve("key.pem"), KeyFormat.SEC1);
-    expectRefusal("key.pem: does not match the certificate in " + tls.resolve("cert.pem"));
+    expectRejection("key.pem: does not match the certificate in " + tls.resolve("cert.pem"));
     Files.delete(tls.resolve("key.pem"));
-    expectRefusal("key.pem: cannot be read");
+    expectRejection("key.pem: cannot be read");
     Files.writeString(tls.resolve("cert.pem"), "no certificate");
-    expectRefusal("cert.pem: has no certificate");
+    expectRejection("cert.pem: has no certificate");
     Files.delete(tls.resolve("ca.pem"));
-    expectRefusal("ca.pem: cannot be read");
+    expectRejection("ca.pem: cannot be read");
   }
 
   @Test
@@ -50,7 +50,7 @@ class ClusterTlsStartTest {
     assertThat(directory.resolve("data")).doesNotExist();
   }
 
-  private void expectRefusal(String words) {
+  private void expectRejection(String words) {
     Settings settings = Settings.ofFlags("--cluster-tls-path=" + tls);
     assertThatThrownBy(() -> ClusterKeys.of(settings.cluster()))
         .isInstanceOf(IllegalStateException.class)

@@ -46,9 +46,9 @@ import scala.jdk.javaapi.FutureConverters;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Tag("long")
 class ClusterTlsTest {
-  private static final String REFUSED = "WARN: Refused a connection to the cluster port: ";
+  private static final String REJECTED = "WARN: Rejected a connection to the cluster port: ";
 
-  /** How long to wait for a refusal that must not come. */
+  /** How long to wait for a rejection that must not come. */
   private static final int SILENCE_MILLIS = 300;
 
   private final TestCertificates ca = TestCertificates.create("cluster CA");
@@ -81,15 +81,15 @@ class ClusterTlsTest {
   }
 
   @Test
-  void aConnectionThatIsMeantForAnotherHostIsRefused() throws Exception {
+  void aConnectionThatIsMeantForAnotherHostIsRejected() throws Exception {
     Path files = files("joiner", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.SEC1);
     try (ClusterNode node = ClusterNode.start(files)) {
       String other = "akka://herald@localhost:" + seed.endpoint().port() + "/user";
       node.system().classicSystem().actorSelection(other).tell("hello", null);
       expectLine(
-          "WARN: Refused a connection to the cluster port that was meant for localhost, because"
+          "WARN: Rejected a connection to the cluster port that was meant for localhost, because"
               + " this node is 127.0.0.1");
-      assertThat(log.linesWithLevel()).noneMatch(line -> line.startsWith(REFUSED));
+      assertThat(log.linesWithLevel()).noneMatch(line -> line.startsWith(REJECTED));
     }
   }
 
@@ -147,27 +147,27 @@ class ClusterTlsTest {
   }
 
   @Test
-  void aNodeOfAnotherCaIsRefused() throws Exception {
+  void aNodeOfAnotherCaIsRejected() throws Exception {
     TestIdentity identity = otherCa.issue("joiner", KeyKind.EC_P256);
     try (ClusterNode node = ClusterNode.start(files("other", identity, KeyFormat.PKCS8))) {
-      expectRefusal(node, "its certificate is not accepted here: unable to find valid");
+      expectRejection(node, "its certificate is not accepted here: unable to find valid");
     }
   }
 
   @Test
-  void aNodeWithASelfSignedCertificateIsRefused() throws Exception {
+  void aNodeWithASelfSignedCertificateIsRejected() throws Exception {
     Path files = Files.createDirectories(directory.resolve("selfmade"));
     ca.writeCa(files.resolve("ca.pem"));
     SelfSigned.writeTo(files);
     try (ClusterNode node = ClusterNode.start(files)) {
-      expectRefusal(node, "its certificate is not accepted here: unable to find valid");
+      expectRejection(node, "its certificate is not accepted here: unable to find valid");
     }
   }
 
   @Test
-  void aNodeWithoutCertificatesIsRefusedAndLogsWhy() {
+  void aNodeWithoutCertificatesIsRejectedAndLogsWhy() {
     try (ClusterNode node = ClusterNode.start()) {
-      expectRefusal(node, "the other side does not accept this node's key");
+      expectRejection(node, "the other side does not accept this node's key");
       expectLine(
           "WARN: Cannot use the node at "
               + seed.endpoint()
@@ -180,7 +180,7 @@ class ClusterTlsTest {
     Path files = files("other", ca.issue("joiner", KeyKind.EC_P256), KeyFormat.PKCS8);
     otherCa.writeCa(files.resolve("ca.pem"));
     try (ClusterNode node = ClusterNode.start(files)) {
-      expectRefusal(node, "the other side does not accept this node's key");
+      expectRejection(node, "the other side does not accept this node's key");
     }
   }
 
@@ -205,7 +205,7 @@ class ClusterTlsTest {
     assertThat(isHeard(ca.clientContext(), Await.limitMillis())).isFalse();
     assertThat(isHeard(ca.clientContext(outsider), Await.limitMillis())).isFalse();
     assertThat(isHeard(ca.clientContext(late), Await.limitMillis())).isFalse();
-    expectLine(REFUSED, "Empty client certificate chain");
+    expectLine(REJECTED, "Empty client certificate chain");
   }
 
   @Test
@@ -241,9 +241,9 @@ class ClusterTlsTest {
     Await.until("it has left", seed::members, members -> members.size() == 1);
   }
 
-  private void expectRefusal(ClusterNode untrusted, String reason) {
+  private void expectRejection(ClusterNode untrusted, String reason) {
     untrusted.join(seed);
-    expectLine(REFUSED, reason);
+    expectLine(REJECTED, reason);
     assertThat(untrusted.members()).isEmpty();
     assertThat(seed.members()).containsExactly(seed.address());
   }
@@ -261,7 +261,7 @@ class ClusterTlsTest {
   }
 
   /**
-   * Whether the seed accepts Artery's opening bytes. It never replies to them, but a refused peer
+   * Whether the seed accepts Artery's opening bytes. It never replies to them, but a rejected peer
    * receives an alert or end of stream.
    */
   private boolean isHeard(SSLContext context, int silenceMillis) throws IOException {
@@ -273,7 +273,7 @@ class ClusterTlsTest {
       return socket.getInputStream().read() >= 0;
     } catch (SocketTimeoutException silence) {
       return true;
-    } catch (SSLException | SocketException refused) {
+    } catch (SSLException | SocketException rejected) {
       return false;
     }
   }

@@ -478,15 +478,15 @@ class DeadLettersTest {
     }
     node.post("/channel/config?topic=t&channel=c&dead-letter-topic=a");
     node.post("/channel/config?topic=a&channel=c&dead-letter-topic=b");
-    assertThat(refused("/channel/config?topic=b&channel=c&dead-letter-topic=t"))
+    assertThat(rejected("/channel/config?topic=b&channel=c&dead-letter-topic=t"))
         .isEqualTo("dead-letter-topic: dead letters would loop: b/c to t/c to a/c to b");
     node.post("/channel/config?topic=t.c.dead&channel=c&dead-letter-topic=t");
-    assertThat(refused("/channel/config?topic=t&channel=c&dead-letter-topic="))
+    assertThat(rejected("/channel/config?topic=t&channel=c&dead-letter-topic="))
         .isEqualTo("dead-letter-topic: dead letters would loop: t/c to t.c.dead/c to t");
     node.post("/channel/config?topic=b&channel=c&dead-letter-topic=elsewhere");
   }
 
-  private String refused(String target) throws Exception {
+  private String rejected(String target) throws Exception {
     return node.post(400, target).path("message").asText();
   }
 

@@ -51,7 +51,7 @@ class DelayAndExpiryTest {
     return ids;
   }
 
-  private String refusal(String id) throws Exception {
+  private String rejection(String id) throws Exception {
     return node.post(404, "/channel/cancel?topic=t&channel=c&id=" + id).path("message").asText();
   }
 
@@ -86,12 +86,12 @@ class DelayAndExpiryTest {
       Await.until("all messages are read", () -> peek("deferred").size(), count -> count == 4);
       assertThat(node.herald("message", "cancel", "t", "c", later.get(1)))
           .contains("cancelled message " + later.get(1) + " in t/c");
-      assertThat(refusal(later.get(0)))
+      assertThat(rejection(later.get(0)))
           .isEqualTo("message " + later.get(0) + " is ended in channel c");
       for (int n = 0; n < 3; n++) {
         ReceivedMessage delivery = next(consumer);
         got.add(delivery.text());
-        assertThat(refusal(delivery.id())).contains("is in_flight in channel c");
+        assertThat(rejection(delivery.id())).contains("is in_flight in channel c");
         consumer.req(delivery.id(), Duration.ofMinutes(10));
       }
       assertThat(got).containsExactly("later 2", "later 4", "later 5");
@@ -100,8 +100,8 @@ class DelayAndExpiryTest {
       node.post("/channel/cancel?topic=t&channel=c&id=" + later.get(4)); // by REQ
       assertThat(peek("deferred")).hasSize(2);
     }
-    assertThat(refusal("0000000000000001")).startsWith("no message 000");
-    assertThat(refusal("0007000000000001")).startsWith("no message 000");
+    assertThat(rejection("0000000000000001")).startsWith("no message 000");
+    assertThat(rejection("0007000000000001")).startsWith("no message 000");
     assertThat(node.counts("t", "c").path("finished").asLong()).isEqualTo(5);
     try (NsqConnection other = node.consumer("t", "other", 10)) {
       for (int n = 0; n < 7; n++) {

@@ -77,9 +77,9 @@ class DocumentationTest {
               .lines()
               .toList();
       for (int i = 0; i < lines.size(); i++) {
-        boolean isRefused = i + 1 < lines.size() && lines.get(i + 1).startsWith("herald: ");
+        boolean isRejected = i + 1 < lines.size() && lines.get(i + 1).startsWith("herald: ");
         boolean namesARelease = lines.get(i).matches("\\$ (helm|kubectl) .*");
-        if (!lines.get(i).startsWith("$ ") || isRefused || namesARelease) {
+        if (!lines.get(i).startsWith("$ ") || isRejected || namesARelease) {
           continue;
         }
         boolean hasSecret = i > 0 && lines.get(i - 1).startsWith("$ export " + SECRET + "=");
@@ -214,7 +214,7 @@ class DocumentationTest {
     }
     boolean isConfig = words.get(0).equals("config");
     if (isConfig || words.get(0).equals("start")) {
-      return refusal(words.subList(isConfig ? 2 : 1, words.size()), variables);
+      return rejection(words.subList(isConfig ? 2 : 1, words.size()), variables);
     }
     try {
       herald.parseArgs(
@@ -223,12 +223,12 @@ class DocumentationTest {
                   herald.getSubcommands().get(words.get(0)), words.toArray(String[]::new))
               : HeraldCommand.commandFirst(words.toArray(String[]::new)));
       return "";
-    } catch (ParameterException refused) {
-      return refused.getMessage();
+    } catch (ParameterException rejected) {
+      return rejected.getMessage();
     }
   }
 
-  private static String refusal(List<String> flags, Map<String, String> variables) {
+  private static String rejection(List<String> flags, Map<String, String> variables) {
     List<String> settings =
         flags.stream()
             .filter(flag -> !flag.startsWith("--config=")) // there is no such file
@@ -237,8 +237,8 @@ class DocumentationTest {
     try {
       SettingsLoader.load(Program.HERALD, settings, variables);
       return "";
-    } catch (SettingException refused) {
-      return refused.getMessage();
+    } catch (SettingException rejected) {
+      return rejected.getMessage();
     }
   }
 }

@@ -38,7 +38,7 @@ class FrozenFormatsTest {
   private static final String SURROGATES =
       """
       broker.shard.BrokerSerializer$Client
-      broker.shard.BrokerSerializer$Refusal
+      broker.shard.BrokerSerializer$Rejection
       """;
 
   /** These have a layout in {@code StreamLayouts}. */

@@ -3,8 +3,8 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.Restore;
-import io.herald.protocol.file.FileStatus;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import io.herald.testkit.NsqConnection;

@@ -24,7 +24,7 @@ class MovedDataTest {
     node.publish("orders", "one");
     Path elsewhere = directory.resolve("elsewhere");
     Files.move(data, elsewhere);
-    JsonNode ready = Await.until("the node notices", () -> refusal(node), found -> found != null);
+    JsonNode ready = Await.until("the node notices", () -> rejection(node), found -> found != null);
     assertThat(ready.path("problems").path("store").asText())
         .contains(data.toString(), "has been deleted, moved, replaced or unmounted");
     assertThat(node.publish(503, "orders", "lost").path("message").asText()).contains("moved");
@@ -33,7 +33,7 @@ class MovedDataTest {
     assertThat(data).doesNotExist();
 
     Files.move(elsewhere, data);
-    Await.until("the node is ready", () -> refusal(node) == null);
+    Await.until("the node is ready", () -> rejection(node) == null);
     node.publish("orders", "two");
     node.restart();
     try (NsqConnection consumer = node.consumer("orders", "c", 2)) {
@@ -43,7 +43,7 @@ class MovedDataTest {
     node.stop();
   }
 
-  private static JsonNode refusal(NodeUnderTest node) {
+  private static JsonNode rejection(NodeUnderTest node) {
     try {
       return node.get(503, "/ready?access=w");
     } catch (AssertionError ready) {

@@ -74,9 +74,9 @@ class NsqadminApiTest {
     web.createContext(
         "/stats",
         exchange -> {
-          byte[] refusal = "x".repeat(100_000).getBytes(UTF_8);
-          exchange.sendResponseHeaders(500, refusal.length);
-          exchange.getResponseBody().write(refusal);
+          byte[] rejection = "x".repeat(100_000).getBytes(UTF_8);
+          exchange.sendResponseHeaders(500, rejection.length);
+          exchange.getResponseBody().write(rejection);
           exchange.close();
         });
     web.start();
@@ -427,7 +427,7 @@ class NsqadminApiTest {
     URI url = URI.create("http://" + node.running().http() + path + "?cluster=true");
     for (int i = 0; i < 6; i++) { // more than the limit of concurrent backups
       Await.until(
-          "it is refused",
+          "it is rejected",
           () -> HTTP.send(HttpRequest.newBuilder(url).build(), BodyHandlers.ofString()).body(),
           body -> body.contains("query each node"));
     }
@@ -435,7 +435,7 @@ class NsqadminApiTest {
 
   /** The console retains errors without charging them to a budget. */
   @Test
-  void theRefusalOfAnNsqdIsTruncated() throws Exception {
+  void theRejectionOfAnNsqdIsTruncated() throws Exception {
     try (Socket nsqd =
         new Socket(
             InetAddress.getLoopbackAddress(), node.running().lookupTcp().orElseThrow().port())) {

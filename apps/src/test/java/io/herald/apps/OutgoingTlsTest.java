@@ -287,7 +287,7 @@ class OutgoingTlsTest {
         socket.getOutputStream().write(RESPONSE);
       }
       return received;
-    } catch (IOException refused) {
+    } catch (IOException rejected) {
       return received;
     }
   }

@@ -23,7 +23,7 @@ class RatisLogTest {
 
     Logger noisy = context.getLogger("org.apache.ratis.Noisy");
     for (int n = 0; n < 1000; n++) {
-      noisy.warn("failed {}", n, new IOException(new IOException("refused")));
+      noisy.warn("failed {}", n, new IOException(new IOException("rejected")));
     }
     noisy.error("late request", new ServerNotReadyException("current state is CLOSING"));
     noisy.error("closed");
@@ -32,9 +32,9 @@ class RatisLogTest {
     assertThat(seen.list)
         .extracting(ILoggingEvent::getFormattedMessage)
         .containsExactly(
-            "failed 0: refused",
-            "failed 1: refused",
-            "failed 2: refused",
+            "failed 0: rejected",
+            "failed 1: rejected",
+            "failed 2: rejected",
             "closed",
             "lost leadership");
   }

@@ -87,17 +87,17 @@ class TokenCommandTest {
 
   @Test
   void errorsAreReportedInOneLine() {
-    expectRefusal("roles must be publish, consume, read or admin", "token", "a", "--roles=write");
-    expectRefusal("the name may only contain", "token", "a b", "--roles=read");
-    expectRefusal(
+    expectRejection("roles must be publish, consume, read or admin", "token", "a", "--roles=write");
+    expectRejection("the name may only contain", "token", "a b", "--roles=read");
+    expectRejection(
         "invalid regular expression (missing closing )): x(",
         "token",
         "a",
         "--roles=read",
         "--topics=x(");
-    expectRefusal("cannot be empty", "token", "a", "--roles=read", "--topics=a,");
-    expectRefusal("--roles", "token", "a");
-    expectRefusal("NAME", "token", "--roles=read");
+    expectRejection("cannot be empty", "token", "a", "--roles=read", "--topics=a,");
+    expectRejection("--roles", "token", "a");
+    expectRejection("NAME", "token", "--roles=read");
   }
 
   @Test
@@ -107,7 +107,7 @@ class TokenCommandTest {
     assertThat(out.toString(UTF_8)).isEmpty();
   }
 
-  private void expectRefusal(String problem, String... arguments) {
+  private void expectRejection(String problem, String... arguments) {
     err.reset();
     assertThat(herald(arguments)).isEqualTo(HeraldCommand.USAGE_ERROR);
     assertThat(err.toString(UTF_8).lines()).singleElement().asString().contains(problem);

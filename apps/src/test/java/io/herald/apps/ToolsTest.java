@@ -167,11 +167,11 @@ final class ToolsTest {
         "/",
         exchange -> {
           String body = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
-          boolean isRefused = body.endsWith("7") && bodies.add("refused " + body);
-          if (!isRefused) {
+          boolean isRejected = body.endsWith("7") && bodies.add("rejected " + body);
+          if (!isRejected) {
             bodies.add(body);
           }
-          exchange.sendResponseHeaders(isRefused ? 503 : 200, -1);
+          exchange.sendResponseHeaders(isRejected ? 503 : 200, -1);
           exchange.close();
         });
     server.start();
@@ -193,11 +193,11 @@ final class ToolsTest {
     }
     awaitStored(pipe, 50);
     first.stop(0);
-    long before = pipe.stats().refused();
+    long before = pipe.stats().rejected();
     for (String message : messages.subList(count / 2, count)) {
       node.publish("http", message);
     }
-    Await.until("it is away", pipe::stats, now -> now.refused() > before);
+    Await.until("it is away", pipe::stats, now -> now.rejected() > before);
     HttpServer second = server(port, bodies);
     awaitStored(pipe, count);
     pipe.close();

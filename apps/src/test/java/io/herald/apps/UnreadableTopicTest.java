@@ -60,8 +60,8 @@ class UnreadableTopicTest {
       List<Hidden> hidden = hide(file);
       node.startAgain();
       for (int n = 0; n < 2; n++) { // at first it waits for the topic, then the reason is known
-        JsonNode refusal = node.publish(503, "orders", "refused " + n);
-        assertThat(refusal.path("message").asText())
+        JsonNode rejection = node.publish(503, "orders", "rejected " + n);
+        assertThat(rejection.path("message").asText())
             .startsWith("topic orders cannot be read: ")
             .contains(file);
       }
@@ -73,16 +73,16 @@ class UnreadableTopicTest {
       for (Hidden each : hidden) {
         each.show();
       }
-      Await.until("the topic is back", () -> !isRefused(node));
+      Await.until("the topic is back", () -> !isRejected(node));
       node.stop();
     }
   }
 
-  private static boolean isRefused(NodeUnderTest node) {
+  private static boolean isRejected(NodeUnderTest node) {
     try {
       node.publish("orders", "two");
       return false;
-    } catch (AssertionError refused) {
+    } catch (AssertionError rejected) {
       return true;
     } catch (Exception failure) {
       throw new AssertionError(failure);

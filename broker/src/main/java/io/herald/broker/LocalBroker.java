@@ -561,7 +561,7 @@ public final class LocalBroker implements Broker {
    * @param reason sent to publishers
    */
   public void rejectPublishes(String reason) {
-    directory.refusePublishes(reason);
+    directory.rejectPublishes(reason);
   }
 
   /**
@@ -723,7 +723,7 @@ public final class LocalBroker implements Broker {
   @Override
   public Optional<String> rejectionReason() {
     return unhealthyReason()
-        .or(() -> Optional.ofNullable(directory.refusal()))
+        .or(() -> Optional.ofNullable(directory.rejection()))
         .or(
             () ->
                 shards.isShared() && unserved(shards.all()).size() == shards.all().count()

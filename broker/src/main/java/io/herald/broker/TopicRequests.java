@@ -83,8 +83,8 @@ final class TopicRequests {
               if (cause instanceof TimeoutException) {
                 throw timeoutError(isChange, timeout);
               }
-              throw cause instanceof BrokerException refusal
-                  ? refusal
+              throw cause instanceof BrokerException rejection
+                  ? rejection
                   : new CompletionException(cause);
             },
             Runnable::run); // otherwise, dependent stages would run in the common pool

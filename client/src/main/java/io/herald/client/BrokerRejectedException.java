@@ -29,6 +29,6 @@ public final class BrokerRejectedException extends IOException {
    */
   public static boolean isPermanent(Throwable failure) {
     return failure instanceof IllegalArgumentException
-        || (failure instanceof BrokerRejectedException refused && FINAL.contains(refused.code()));
+        || (failure instanceof BrokerRejectedException rejected && FINAL.contains(rejected.code()));
   }
 }

@@ -1,7 +1,7 @@
 package io.herald.client;
 
-import io.herald.protocol.net.HostName;
-import io.herald.protocol.text.GoDuration;
+import io.herald.common.net.HostName;
+import io.herald.common.text.GoDuration;
 import io.opentelemetry.api.OpenTelemetry;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -314,18 +314,18 @@ public final class ClientSettings {
       try {
         return parser.apply(text);
       } catch (IllegalArgumentException | ArithmeticException e) {
-        throw refused(text);
+        throw rejected(text);
       }
     }
 
     private T checked(T value) {
       if (!check.test(value)) {
-        throw refused(value);
+        throw rejected(value);
       }
       return value;
     }
 
-    private IllegalArgumentException refused(Object value) {
+    private IllegalArgumentException rejected(Object value) {
       return new IllegalArgumentException(name + "=" + value + ": must be " + range);
     }
 

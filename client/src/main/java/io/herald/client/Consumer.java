@@ -2,12 +2,12 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import io.herald.common.text.GoDuration;
+import io.herald.common.text.Printable;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.GoDuration;
-import io.herald.protocol.text.Printable;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,6 @@
 package io.herald.client;
 
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;

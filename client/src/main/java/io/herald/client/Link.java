@@ -2,7 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.MAX_RECONNECT_DELAY;
 
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import java.io.EOFException;
 import java.io.IOException;
 import java.time.Duration;

@@ -8,10 +8,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import io.herald.protocol.http.UrlDialer;
+import io.herald.common.http.UrlDialer;
+import io.herald.common.text.Printable;
 import io.herald.protocol.name.ServerAddress;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.Printable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -41,7 +41,7 @@ public final class Lookup {
       "; check the port: the defaults are 4161 for lookups and 4151 for a" + " broker's HTTP API";
 
   /** Matches an error from a Herald-specific endpoint, as formatted by {@link #reason}. */
-  private static final Pattern REFUSAL =
+  private static final Pattern REJECTION =
       Pattern.compile(": \\{\"code\":\"(\\w+)\",\"message\":\"(.*)\"}");
 
   /** The JDK's error messages for a server that closes the connection without responding. */
@@ -169,10 +169,10 @@ public final class Lookup {
     }
     String reason = reason(http);
     if (status / 100 == 4 && status != HttpURLConnection.HTTP_NOT_FOUND) {
-      Matcher refusal = REFUSAL.matcher(reason);
+      Matcher rejection = REJECTION.matcher(reason);
       throw new BrokerRejectedException(
-          refusal.matches()
-              ? refusal.group(1) + " " + subject + ": " + refusal.group(2)
+          rejection.matches()
+              ? rejection.group(1) + " " + subject + ": " + rejection.group(2)
               : status + " " + subject + reason);
     } else if (status != HttpURLConnection.HTTP_NOT_FOUND) {
       throw new IOException("it returned " + status + " for " + query + reason);

@@ -3,11 +3,11 @@ package io.herald.client;
 import static io.herald.client.ClientSettings.*;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import io.herald.common.text.GoDuration;
+import io.herald.common.text.Printable;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.PartitionUnavailable;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.text.GoDuration;
-import io.herald.protocol.text.Printable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -347,10 +347,10 @@ public final class Producer implements AutoCloseable {
     boolean isWrittenHere;
     lock.lock();
     try {
-      String refusal = refusal(message);
-      if (refusal != null) {
+      String rejection = rejection(message);
+      if (rejection != null) {
         failed.increment();
-        return CompletableFuture.failedFuture(new RejectedExecutionException(refusal));
+        return CompletableFuture.failedFuture(new RejectedExecutionException(rejection));
       }
       pendingBytes += message.bytes();
       accepted++;
@@ -368,7 +368,7 @@ public final class Producer implements AutoCloseable {
   }
 
   /** Waits for buffer space. Returns null on success, or the reason for rejecting the message. */
-  private String refusal(Pending message) {
+  private String rejection(Pending message) {
     long taken;
     while (!isClosed && (taken = taken()) > 0 && taken + message.bytes() > pendingBytesMax) {
       long left = message.deadline - System.nanoTime();
@@ -796,17 +796,17 @@ public final class Producer implements AutoCloseable {
     /** The broker closes the connection after any error, so the remaining batches are resent. */
     @Override
     public void onError(String error) throws IOException {
-      BrokerRejectedException refusal = new BrokerRejectedException(error);
-      if (!TRANSIENT_ERRORS.contains(refusal.code())) {
+      BrokerRejectedException rejection = new BrokerRejectedException(error);
+      if (!TRANSIENT_ERRORS.contains(rejection.code())) {
         worked();
-        Batch batch = isSplit(refusal.code()) ? null : settled();
+        Batch batch = isSplit(rejection.code()) ? null : settled();
         if (batch != null) {
-          fail(batch.messages, refusal);
+          fail(batch.messages, rejection);
         }
       } else if (!error.contains(ErrorCode.OUTCOME_UNKNOWN)) {
         PartitionUnavailable.in(error).ifPresentOrElse(this::avoid, this::reassignFirst);
       }
-      throw refusal;
+      throw rejection;
     }
 
     /** Splits a rejected batch into single publishes, so that only the invalid message fails. */

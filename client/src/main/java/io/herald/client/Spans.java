@@ -171,9 +171,9 @@ final class Spans extends Tracing {
 
   private static void end(Span span, Throwable failure) {
     if (failure != null) {
-      boolean isRefused = failure instanceof BrokerRejectedException;
+      boolean isRejected = failure instanceof BrokerRejectedException;
       String type =
-          isRefused ? ((BrokerRejectedException) failure).code() : failure.getClass().getName();
+          isRejected ? ((BrokerRejectedException) failure).code() : failure.getClass().getName();
       span.setAttribute("error.type", type);
       span.recordException(failure);
       span.setStatus(StatusCode.ERROR, failure.toString());

@@ -2,7 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
-import io.herald.protocol.tls.KeyPairs;
+import io.herald.common.tls.KeyPairs;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -45,7 +45,7 @@ import javax.net.ssl.X509ExtendedTrustManager;
 /** Sets up TLS from the settings, with certificates from PEM files. */
 public final class TlsFiles {
   private static final char[] NO_PASSWORD = {};
-  private static final Pattern REFUSED =
+  private static final Pattern REJECTED =
       Pattern.compile("Received fatal alert: (.*certificate.*|unknown_ca|access_denied)");
   private static final Pattern KEY =
       Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END PRIVATE KEY-----");
@@ -124,7 +124,7 @@ public final class TlsFiles {
               + " host",
           failure);
     }
-    if (REFUSED.matcher(problem).matches()) {
+    if (REJECTED.matcher(problem).matches()) {
       return new IOException(
           "it requires a client certificate, or rejected this one (tls-cert, tls-key): " + problem,
           failure);

@@ -108,8 +108,8 @@ public final class TopicDeclaration {
         failure =
             new IOException(
                 lookup + " does not support topic declarations: it is not a Herald node");
-      } catch (BrokerRejectedException refusal) {
-        throw refusal;
+      } catch (BrokerRejectedException rejection) {
+        throw rejection;
       } catch (IOException e) {
         failure = new IOException(lookup + ": " + e.getMessage(), e);
       }

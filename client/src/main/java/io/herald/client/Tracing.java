@@ -3,7 +3,7 @@ package io.herald.client;
 import static io.herald.client.ClientSettings.OPEN_TELEMETRY;
 
 import io.herald.client.Producer.PublishResult;
-import io.herald.protocol.text.Printable;
+import io.herald.common.text.Printable;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

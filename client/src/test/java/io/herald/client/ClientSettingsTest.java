@@ -89,9 +89,9 @@ class ClientSettingsTest {
     Path missing = directory.resolve("missing.pem");
 
     assertThat(withFiles(certificate, key).checked()).isNotNull();
-    refuses(withFiles(certificate, other), other + " does not match the certificate");
-    refuses(withFiles(key, certificate), key + " has no certificate");
-    refuses(withFiles(missing, key), missing + " does not exist");
+    rejects(withFiles(certificate, other), other + " does not match the certificate");
+    rejects(withFiles(key, certificate), key + " has no certificate");
+    rejects(withFiles(missing, key), missing + " does not exist");
   }
 
   private static ClientSettings withFiles(Path certificate, Path key) {
@@ -100,7 +100,7 @@ class ClientSettingsTest {
         .with("tls_key", key.toString());
   }
 
-  private static void refuses(ClientSettings settings, String problem) {
+  private static void rejects(ClientSettings settings, String problem) {
     assertThatIllegalArgumentException()
         .isThrownBy(settings::checked)
         .withMessage("TLS: " + problem);

@@ -88,9 +88,9 @@ class RejectedPublishTest {
         continue;
       }
       publishes.add(new Publish(number, command));
-      String refusal = error.apply(command);
-      if (publishes.size() == 1 && !refusal.isEmpty()) {
-        client.getOutputStream().write(FrameEncoder.error(refusal));
+      String rejection = error.apply(command);
+      if (publishes.size() == 1 && !rejection.isEmpty()) {
+        client.getOutputStream().write(FrameEncoder.error(rejection));
         return;
       }
       client.getOutputStream().write(FrameEncoder.response("OK"));
@@ -122,8 +122,9 @@ class RejectedPublishTest {
       ServerSocket broker = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
       int index = number;
       brokers.add(broker);
-      String refusal = "E_PUB_FAILED " + new PartitionUnavailable(DedupKey.of("k").partition(2), 2);
-      new Thread(() -> serve(broker, index, command -> refusal)).start();
+      String rejection =
+          "E_PUB_FAILED " + new PartitionUnavailable(DedupKey.of("k").partition(2), 2);
+      new Thread(() -> serve(broker, index, command -> rejection)).start();
     }
     String[] addresses =
         brokers.stream().map(broker -> "127.0.0.1:" + broker.getLocalPort()).toArray(String[]::new);
@@ -131,7 +132,7 @@ class RejectedPublishTest {
       Await.until("both are there", producer::stats, stats -> stats.connections() == 2);
       Publication keyed = Publication.of("t", "hello".getBytes(UTF_8)).withDedupKey("k");
       var first = producer.send(keyed);
-      Await.until("it was refused", producer::stats, stats -> stats.connections() == 1);
+      Await.until("it was rejected", producer::stats, stats -> stats.connections() == 1);
       Await.until("both are there", producer::stats, stats -> stats.connections() == 2);
       List<CompletableFuture<Void>> published = new ArrayList<>();
       for (int thread = 0; thread < 2; thread++) {

@@ -297,7 +297,7 @@ public record BrokerSettings(
           .within(0, Integer.MAX_VALUE)
           .describedAs(
               "Maximum number of concurrent NSQ client connections. At the limit, a new"
-                  + " connection replaces one that has not sent a command yet, or is refused"
+                  + " connection replaces one that has not sent a command yet, or is rejected"
                   + " with an error. 0 = no limit.");
 
   static final Setting<Integer> MAX_CONNECTIONS_PER_ADDRESS =

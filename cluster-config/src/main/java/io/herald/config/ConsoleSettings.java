@@ -7,7 +7,7 @@ import static io.herald.config.ValueType.SWITCH;
 import static io.herald.config.ValueType.TEXT;
 import static io.herald.config.ValueType.listOf;
 
-import io.herald.protocol.http.HttpUrl;
+import io.herald.common.http.HttpUrl;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -97,7 +97,7 @@ public record ConsoleSettings(
   private static boolean isUrlOrEmpty(String text) {
     try {
       return text.isEmpty() || HttpUrl.of(text) != null;
-    } catch (IllegalArgumentException refused) {
+    } catch (IllegalArgumentException rejected) {
       return false;
     }
   }

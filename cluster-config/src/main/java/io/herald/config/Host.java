@@ -1,6 +1,6 @@
 package io.herald.config;
 
-import io.herald.protocol.net.HostName;
+import io.herald.common.net.HostName;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;

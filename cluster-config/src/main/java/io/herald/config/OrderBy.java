@@ -1,6 +1,6 @@
 package io.herald.config;
 
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.text.JsonPath;
 import java.util.Locale;
 import java.util.regex.Pattern;
 

@@ -1,6 +1,6 @@
 package io.herald.config;
 
-import io.herald.protocol.text.NameSuggestion;
+import io.herald.common.text.NameSuggestion;
 import java.util.List;
 import java.util.Optional;
 

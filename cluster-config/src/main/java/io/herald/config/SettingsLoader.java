@@ -7,7 +7,7 @@ import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigSyntax;
 import com.typesafe.config.ConfigValue;
-import io.herald.protocol.text.NameSuggestion;
+import io.herald.common.text.NameSuggestion;
 import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;

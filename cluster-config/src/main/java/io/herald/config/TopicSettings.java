@@ -110,7 +110,7 @@ public record TopicSettings(
       Setting.of("when-limited", ValueType.words(WhenLimited.class), WhenLimited.WAIT)
           .describedAs(
               "What happens to publishes above the limit: wait = the OK is delayed, and HTTP gets"
-                  + " 429; refuse = they fail; overflow = they are stored at low priority.");
+                  + " 429; reject = they fail; overflow = they are stored at low priority.");
 
   static final Setting<Long> OVERFLOW_LIMIT_BYTES =
       Setting.of("overflow-limit-bytes", ValueType.SIZE, 0L)
@@ -211,7 +211,7 @@ public record TopicSettings(
     /** The publish is held until it is within the limit. */
     WAIT,
     /** The publish fails. */
-    REFUSE,
+    REJECT,
     /** The messages are stored at low priority. */
     OVERFLOW
   }

@@ -1,6 +1,6 @@
 package io.herald.config;
 
-import io.herald.protocol.text.GoDuration;
+import io.herald.common.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

@@ -64,7 +64,7 @@ class BadValuesTest {
       })
   void rejectsABadFlag(String flags, String range) {
     String given = flags.replaceAll(" --.*", "");
-    assertThat(refusal(List.of(split(flags))))
+    assertThat(rejection(List.of(split(flags))))
         .startsWith(given + " (flag): ")
         .endsWith("must be " + range);
   }
@@ -112,63 +112,63 @@ class BadValuesTest {
             + " identify its owner",
       })
   void anUnknownOrUnsupportedFlagAbortsStartup(String flags, String message) {
-    assertThat(refusal(List.of(split(flags)))).isEqualTo(message);
+    assertThat(rejection(List.of(split(flags)))).isEqualTo(message);
   }
 
   @Test
   void rejectsABadEnvironmentVariable() {
-    assertThat(refusal(Map.of("HERALD_LOOPS", "-1")))
+    assertThat(rejection(Map.of("HERALD_LOOPS", "-1")))
         .isEqualTo("HERALD_LOOPS=-1 (environment): must be a whole number from 0 to 256");
-    assertThat(refusal(Map.of("HERALD_TCP_ADRESS", "x")))
+    assertThat(rejection(Map.of("HERALD_TCP_ADRESS", "x")))
         .isEqualTo(
             "unknown variable HERALD_TCP_ADRESS (environment): did you mean HERALD_TCP_ADDRESS?");
   }
 
   @Test
   void reportsTheLineNumberOfAHoconError() throws IOException {
-    assertThat(refusalOf("herald {\n  node-id = 9999\n}"))
+    assertThat(rejectionOf("herald {\n  node-id = 9999\n}"))
         .isEqualTo(
             "herald.node-id=9999 (config file FILE:2): must be a whole number from 0 to 1023");
-    assertThat(refusalOf("herald {\n\n  nod-id = 9\n}"))
+    assertThat(rejectionOf("herald {\n\n  nod-id = 9\n}"))
         .isEqualTo("unknown key herald.nod-id (config file FILE:3): did you mean herald.node-id?");
-    assertThat(refusalOf("tcp_address = 0.0.0.0"))
+    assertThat(rejectionOf("tcp_address = 0.0.0.0"))
         .isEqualTo(
             "unknown key tcp_address (config file FILE:1): to load an nsqd file, use"
                 + " --nsqd-config");
-    assertThat(refusalOf("node-id = 4"))
+    assertThat(rejectionOf("node-id = 4"))
         .isEqualTo(
             "unknown key node-id (config file FILE:1): settings belong inside herald { ... }");
-    assertThat(refusalOf("herald {\n  node-id = \n"))
+    assertThat(rejectionOf("herald {\n  node-id = \n"))
         .startsWith("--config=FILE (flag): must be a HOCON file: ");
-    assertThat(refusalOf("herald.node-id = ${nowhere}"))
+    assertThat(rejectionOf("herald.node-id = ${nowhere}"))
         .startsWith("--config=FILE (flag): must be a HOCON file: ");
-    assertThat(refusalOf("herald.config = other.conf"))
+    assertThat(rejectionOf("herald.config = other.conf"))
         .startsWith("unknown key herald.config (config file FILE:1): ");
   }
 
   @Test
   void reportsTheLineNumberOfAnNsqdFileError() throws IOException {
     Path file = Files.writeString(directory.resolve("nsqd.cfg"), "\n\nid = 4096\n");
-    assertThat(refusal(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
+    assertThat(rejection(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
         .isEqualTo("id=4096 (nsqd file FILE:3): must be a whole number from 0 to 1023");
     Files.writeString(file, "tls_cert = \"/etc/cert.pem\"\n");
-    assertThat(refusal(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
+    assertThat(rejection(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
         .isEqualTo("--tls-cert=/etc/cert.pem (nsqd file FILE:1): also needs --tls-key");
     Files.writeString(file, "nsqlookupd_tcp_addresses = [\"127.0.0.1:0\"]\n");
-    assertThat(refusal(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
+    assertThat(rejection(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
         .isEqualTo(
             "nsqlookupd_tcp_addresses=127.0.0.1:0 (nsqd file FILE:1): must be host:port with a port"
                 + " from 1 to 65535");
     Files.writeString(file, "this is not toml");
-    assertThat(refusal(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
+    assertThat(rejection(List.of("--nsqd-config=" + file)).replace(file.toString(), "FILE"))
         .startsWith("--nsqd-config=FILE (flag): must be a TOML file: ");
   }
 
   @Test
   void rejectsAMissingFile() {
-    assertThat(refusal(List.of("--config=/nowhere/herald.conf")))
+    assertThat(rejection(List.of("--config=/nowhere/herald.conf")))
         .isEqualTo("--config=/nowhere/herald.conf (flag): must be a readable file");
-    assertThat(refusal(Map.of("HERALD_NSQD_CONFIG", "/nowhere/nsqd.cfg")))
+    assertThat(rejection(Map.of("HERALD_NSQD_CONFIG", "/nowhere/nsqd.cfg")))
         .isEqualTo("HERALD_NSQD_CONFIG=/nowhere/nsqd.cfg (environment): must be a readable file");
   }
 
@@ -187,7 +187,7 @@ class BadValuesTest {
         "--cluster-address=127.0.0.1:4550 --cluster-bind-address=:4550"
       })
   void exposedClusterPortsNeedASecretOrClusterOpen(String flags) {
-    assertThat(refusal(List.of(split(flags))))
+    assertThat(rejection(List.of(split(flags))))
         .startsWith("--cluster-address=")
         .endsWith(
             "other machines can reach this port, so set HERALD_CLUSTER_SECRET to the same value on all nodes (generate one with openssl rand -hex 16), or add --cluster-open to allow unauthenticated access");
@@ -207,10 +207,10 @@ class BadValuesTest {
     assertThatThrownBy(() -> Settings.ofFlags(split(copies + " --cluster-seed=c.invalid")))
         .hasMessage(
             "cannot tell yet which --cluster-seed is this node; set --cluster-address to specify it. Not yet resolvable in DNS: a.invalid, b.invalid, c.invalid")
-        .matches(refused -> ((SettingException) refused).isTemporary());
+        .matches(rejected -> ((SettingException) rejected).isTemporary());
     assertThatThrownBy(() -> Settings.ofFlags("--store=replicated"))
         .hasMessageContaining("needs --cluster-seed")
-        .matches(refused -> !((SettingException) refused).isTemporary());
+        .matches(rejected -> !((SettingException) rejected).isTemporary());
   }
 
   @Test
@@ -232,16 +232,16 @@ class BadValuesTest {
     return arguments.toArray(String[]::new);
   }
 
-  private String refusalOf(String hocon) throws IOException {
+  private String rejectionOf(String hocon) throws IOException {
     Path file = Files.writeString(directory.resolve("herald.conf"), hocon);
-    return refusal(List.of("--config=" + file)).replace(file.toString(), "FILE");
+    return rejection(List.of("--config=" + file)).replace(file.toString(), "FILE");
   }
 
-  private static String refusal(List<String> flags) {
+  private static String rejection(List<String> flags) {
     return message(() -> SettingsLoader.load(flags, Map.of()));
   }
 
-  private static String refusal(Map<String, String> environment) {
+  private static String rejection(Map<String, String> environment) {
     return message(() -> SettingsLoader.load(List.of(), environment));
   }
 

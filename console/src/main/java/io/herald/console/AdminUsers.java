@@ -22,7 +22,7 @@ record AdminUsers(ConsoleSettings settings, HttpRuntime runtime) {
   /** Fails with 403 unless the sender of a request may make changes. */
   void require(HttpRequest request) {
     if (!include(request)) {
-      HttpGate.refused(named(request), request, runtime, 403);
+      HttpGate.rejected(named(request), request, runtime, 403);
       throw new HttpError(403, "FORBIDDEN", "only users listed in --admin-user can make changes");
     }
   }

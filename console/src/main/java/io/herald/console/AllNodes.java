@@ -57,7 +57,7 @@ public final class AllNodes {
    * @param own the endpoints for this node
    * @param console tracks the other nodes; created on the first request that needs them
    * @param runsElsewhere whether only other nodes can have statistics for a topic that this node
-   *     serves; see {@link OwnerStats}
+   *     serves; see {@link LeaderStats}
    */
   public static HttpSite besides(
       HttpSite own, Supplier<ConsoleSite> console, Predicate<TopicName> runsElsewhere) {
@@ -74,7 +74,7 @@ public final class AllNodes {
         }
         return topicOfStats(request).filter(runsElsewhere).isPresent()
             ? own.handle(request)
-                .thenCompose(answer -> console.get().addOwnerStats(request, answer))
+                .thenCompose(answer -> console.get().addLeaderStats(request, answer))
             : own.handle(request);
       }
 
@@ -98,7 +98,7 @@ public final class AllNodes {
     try {
       return request.getUri().getPathString().equals("/diagnosis")
           && !QueryParameters.parse(request.getUri().rawQueryString().orElse(""))
-              .isTrue(OwnerStats.LOCAL);
+              .isTrue(LeaderStats.LOCAL);
     } catch (HttpError malformed) {
       return false; // the endpoint rejects it
     }
@@ -106,24 +106,24 @@ public final class AllNodes {
 
   /** The topic of a request for {@code /stats} that is not limited to this node. */
   private static Optional<TopicName> topicOfStats(HttpRequest request) {
-    if (!request.getUri().getPathString().equals(OwnerStats.PATH)) {
+    if (!request.getUri().getPathString().equals(LeaderStats.PATH)) {
       return Optional.empty();
     }
     try {
       QueryParameters query = QueryParameters.parse(request.getUri().rawQueryString().orElse(""));
       return query
           .find("topic")
-          .filter(topic -> TopicName.isValid(topic) && !query.isTrue(OwnerStats.LOCAL))
+          .filter(topic -> TopicName.isValid(topic) && !query.isTrue(LeaderStats.LOCAL))
           .map(TopicName::new);
     } catch (HttpError malformed) {
       return Optional.empty(); // the endpoint rejects it
     }
   }
 
-  CompletionStage<HttpResponse> addOwnerStats(ConsoleUser caller, HttpResponse own) {
+  CompletionStage<HttpResponse> addLeaderStats(ConsoleUser caller, HttpResponse own) {
     return nodes
         .read(caller.memory(), own)
-        .thenCompose(reply -> OwnerStats.add(nodes, caller, reply));
+        .thenCompose(reply -> LeaderStats.add(nodes, caller, reply));
   }
 
   /** Queries the nodes; fails if none responds. */

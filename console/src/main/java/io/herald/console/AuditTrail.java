@@ -113,7 +113,7 @@ final class AuditTrail {
    *
    * @param from the address that the request came from
    */
-  record Action(Instant at, String text, String from, boolean isRefused) {}
+  record Action(Instant at, String text, String from, boolean isRejected) {}
 
   /**
    * Lists the actions, newest first.
@@ -163,10 +163,10 @@ final class AuditTrail {
       UnaryOperator<String> name) {
     Entry first = action.get(action.size() - 1); // the console sends to its own node first
     List<String> done = places(action.stream().filter(Entry::isDone), name);
-    Map<String, Integer> refused = new TreeMap<>();
+    Map<String, Integer> rejected = new TreeMap<>();
     action.stream()
         .filter(entry -> !entry.isDone() && (done.isEmpty() || entry.result() != NOT_FOUND))
-        .forEach(entry -> refused.put(name.apply(entry.node()), entry.result()));
+        .forEach(entry -> rejected.put(name.apply(entry.node()), entry.result()));
     String where =
         nodes.size() < 2 || (isEverywhere && !first.topic().isEmpty())
             ? ""
@@ -174,7 +174,7 @@ final class AuditTrail {
                 ? done.size() == 2 ? " on both nodes" : " on all %d nodes".formatted(done.size())
                 : done.isEmpty() ? "" : " on " + String.join(", ", done);
     String failed =
-        refused.entrySet().stream()
+        rejected.entrySet().stream()
             .map(each -> "%s: %d".formatted(each.getKey(), each.getValue()))
             .collect(Collectors.joining(", ", "; rejected by ", ""));
     return new Action(
@@ -182,9 +182,9 @@ final class AuditTrail {
         (first.who().isEmpty() ? "an anonymous user" : first.who())
             + sentence(first, !done.isEmpty())
             + where
-            + (refused.isEmpty() ? "" : failed),
+            + (rejected.isEmpty() ? "" : failed),
         first.from(),
-        !refused.isEmpty());
+        !rejected.isEmpty());
   }
 
   private static List<String> places(Stream<Entry> entries, UnaryOperator<String> name) {

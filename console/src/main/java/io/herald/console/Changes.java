@@ -176,14 +176,14 @@ record Changes(
     QueryParameters query = QueryParameters.parse(raw);
     if (holders.size() == 1
         || query.find(position).isEmpty()
-        || query.discardPolicy() != DiscardPolicy.REFUSE) {
+        || query.discardPolicy() != DiscardPolicy.REJECT) {
       return seek(holders, user, path, position, raw);
     }
     // Otherwise, some nodes could move while others ask for a confirmation.
     return seek(holders, user, path, position, without(raw, "dry_run") + "&dry_run=true")
         .thenCompose(
             preview -> {
-              DiscardPolicy.REFUSE.check(skipped(preview));
+              DiscardPolicy.REJECT.check(skipped(preview));
               return seek(holders, user, path, position, raw);
             });
   }
@@ -239,23 +239,23 @@ record Changes(
   static Outcome outcome(Gathered<Reply> gathered) {
     Map<String, JsonNode> answers = new TreeMap<>();
     List<Problem> problems = new ArrayList<>(gathered.problems());
-    HttpError refusal = null;
+    HttpError rejection = null;
     for (Map.Entry<Node, Reply> each : gathered.answers().entrySet()) {
       String node = each.getKey().name();
       try {
-        answers.put(node, each.getValue().orRefusal().json());
-      } catch (HttpError refused) {
-        if (refused.status() != NOT_FOUND) { // a node without the channel has nothing to do
-          problems.add(new Problem(node, refused));
+        answers.put(node, each.getValue().orRejection().json());
+      } catch (HttpError rejected) {
+        if (rejected.status() != NOT_FOUND) { // a node without the channel has nothing to do
+          problems.add(new Problem(node, rejected));
         }
-        refusal = refusal == null || refusal.status() == NOT_FOUND ? refused : refusal;
+        rejection = rejection == null || rejection.status() == NOT_FOUND ? rejected : rejection;
       }
     }
-    boolean isUnknown = refusal == null || refusal.status() == NOT_FOUND;
+    boolean isUnknown = rejection == null || rejection.status() == NOT_FOUND;
     if (answers.isEmpty() && isUnknown && !problems.isEmpty()) { // according to the other nodes
       throw Nodes.silent(problems.get(0));
     } else if (answers.isEmpty()) {
-      throw refusal;
+      throw rejection;
     }
     return new Outcome(answers, problems);
   }

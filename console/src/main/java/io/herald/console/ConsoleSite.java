@@ -204,7 +204,7 @@ public final class ConsoleSite implements HttpSite {
     return fresh()
         .thenCompose(known -> metered(request, this::route))
         .whenComplete((made, failure) -> expire(request))
-        .exceptionally(failure -> refusal(request, failure))
+        .exceptionally(failure -> rejection(request, failure))
         .thenApply(made -> isNsqadmins(request) ? made : Responses.own(made))
         .thenApply(made -> made.addHeaders(SAFETY));
   }
@@ -233,9 +233,9 @@ public final class ConsoleSite implements HttpSite {
                   metered(
                       user.request(),
                       once -> allNodes.ask(new ConsoleUser(once, user.caller()), body)));
-    } catch (RuntimeException refusal) {
+    } catch (RuntimeException rejection) {
       request.discardEntityBytes(runtime.materializer());
-      answer = CompletableFuture.failedStage(refusal);
+      answer = CompletableFuture.failedStage(rejection);
     }
     return answer
         .thenApply(Responses::own)
@@ -243,10 +243,10 @@ public final class ConsoleSite implements HttpSite {
   }
 
   /** Completes this node's response to {@code /stats} for a topic that runs on other nodes. */
-  CompletionStage<HttpResponse> addOwnerStats(HttpRequest request, HttpResponse own) {
+  CompletionStage<HttpResponse> addLeaderStats(HttpRequest request, HttpResponse own) {
     return own.status().isFailure()
         ? completedFuture(own)
-        : metered(request, once -> allNodes.addOwnerStats(ConsoleUser.of(once, gate), own))
+        : metered(request, once -> allNodes.addLeaderStats(ConsoleUser.of(once, gate), own))
             .exceptionally(failure -> Responses.problem(HttpError.of(failure)));
   }
 
@@ -283,7 +283,7 @@ public final class ConsoleSite implements HttpSite {
     }
   }
 
-  private HttpResponse refusal(HttpRequest request, Throwable failure) {
+  private HttpResponse rejection(HttpRequest request, Throwable failure) {
     request.discardEntityBytes(
         runtime.materializer()); // otherwise the connection would wait for the body
     HttpError error = HttpError.of(failure);
@@ -303,7 +303,7 @@ public final class ConsoleSite implements HttpSite {
   /** Audits a rejected cross-site request; routes audit their own rejections. */
   private HttpError audited(HttpRequest request, HttpError error) {
     if (error.code().startsWith("FOREIGN_")) {
-      HttpGate.refused("", request, runtime, error.status());
+      HttpGate.rejected("", request, runtime, error.status());
     }
     return error;
   }
@@ -387,9 +387,9 @@ public final class ConsoleSite implements HttpSite {
     };
   }
 
-  private static void check(Optional<HttpError> refusal) {
-    if (refusal.isPresent()) {
-      throw refusal.get();
+  private static void check(Optional<HttpError> rejection) {
+    if (rejection.isPresent()) {
+      throw rejection.get();
     }
   }
 
@@ -476,7 +476,7 @@ public final class ConsoleSite implements HttpSite {
       throw new HttpError(404, "NOT_FOUND");
     }
     if (gate.callerOf(ConsoleUser.withToken(request, token)).isEmpty()) {
-      HttpGate.refused("", request, runtime, 401);
+      HttpGate.rejected("", request, runtime, 401);
       throw new HttpError(401, "INVALID_TOKEN");
     }
     return Responses.json(new byte[0]).addHeader(sessions.begin(token));
@@ -535,13 +535,13 @@ public final class ConsoleSite implements HttpSite {
             (record, failure) ->
                 failure == null
                     ? event("answer", HeraldJson.text(record))
-                    : event("refusal", HeraldJson.text(Refusal.of(HttpError.of(failure)))),
+                    : event("rejection", HeraldJson.text(Rejection.of(HttpError.of(failure)))),
             runtime.executor());
   }
 
-  private record Refusal(int status, String code, String message) {
-    static Refusal of(HttpError error) {
-      return new Refusal(error.status(), error.bareCode(), error.sentence());
+  private record Rejection(int status, String code, String message) {
+    static Rejection of(HttpError error) {
+      return new Rejection(error.status(), error.bareCode(), error.sentence());
     }
   }
 

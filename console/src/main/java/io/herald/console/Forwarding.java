@@ -50,14 +50,14 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
     Caller caller = user.caller();
     Optional<RouteTable> routes =
         tables.stream().map(Supplier::get).filter(table -> table.has(request)).findFirst();
-    Optional<HttpResponse> refusal =
+    Optional<HttpResponse> rejection =
         routes.isPresent()
-            ? routes.get().refusal(request, caller, body)
+            ? routes.get().rejection(request, caller, body)
             : Optional.of(Responses.error(new HttpError(404, "NOT_FOUND")));
-    if (refusal.isPresent()) {
-      return completedFuture(Reply.of(refusal.get(), user.memory()));
+    if (rejection.isPresent()) {
+      return completedFuture(Reply.of(rejection.get(), user.memory()));
     }
-    boolean isStats = request.getUri().getPathString().equals(OwnerStats.PATH);
+    boolean isStats = request.getUri().getPathString().equals(LeaderStats.PATH);
     return completedFuture(node)
         .thenCompose(authorized -> send.get())
         .whenComplete(

@@ -53,7 +53,7 @@ record MessageViews(Nodes nodes) {
         .gather(user, nodes.heralds(topic), node -> newest(node, user, topic, limit))
         .thenApply(
             gathered -> {
-              Collection<Messages> all = gathered.orRefusal().answers().values();
+              Collection<Messages> all = gathered.orRejection().answers().values();
               return new Messages(
                   all.stream()
                       .flatMap(each -> each.messages().stream())
@@ -114,7 +114,7 @@ record MessageViews(Nodes nodes) {
     String target = "/message/search?order=newest&limit=" + PAGE + "&" + user.rawQuery();
     return nodes
         .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
-        .thenApply(gathered -> Matches.of(gathered.orRefusal()));
+        .thenApply(gathered -> Matches.of(gathered.orRejection()));
   }
 
   /**
@@ -225,7 +225,7 @@ record MessageViews(Nodes nodes) {
             user,
             nodes.heralds(topic),
             node -> scan(node, user, target + Paths.encode(places.getOrDefault(node.name(), "0"))))
-        .thenApply(gathered -> page(skip, gathered.orRefusal()));
+        .thenApply(gathered -> page(skip, gathered.orRejection()));
   }
 
   /** A channel's dead letters on all nodes, counted by reason. */
@@ -239,7 +239,7 @@ record MessageViews(Nodes nodes) {
         .thenApply(
             gathered ->
                 new Reasons(
-                    gathered.orRefusal().answers().values().stream()
+                    gathered.orRejection().answers().values().stream()
                         .map(json -> HeraldJson.MAPPER.convertValue(json, DeadLetterReasons.class))
                         .reduce(DeadLetterReasons::plus)
                         .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
@@ -257,7 +257,7 @@ record MessageViews(Nodes nodes) {
         .thenApply(
             gathered ->
                 new Keys(
-                    gathered.orRefusal().answers().entrySet().stream()
+                    gathered.orRejection().answers().entrySet().stream()
                         .map(each -> keys(each.getKey(), each.getValue()))
                         .reduce((sum, more) -> sum.plus(more, KEYS))
                         .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
@@ -273,7 +273,7 @@ record MessageViews(Nodes nodes) {
   private CompletionStage<JsonNode> scan(Node node, ConsoleUser user, String target) {
     return nodes
         .ask(node, user, "GET", target, Nodes.LONG_TIMEOUT)
-        .thenApply(reply -> reply.orRefusal().json());
+        .thenApply(reply -> reply.orRejection().json());
   }
 
   private static Peeked page(String skip, Gathered<JsonNode> gathered) {

@@ -14,6 +14,9 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.common.http.BoundedBody;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.http.ResponseDeadline;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.http.response.ClusterResponse;
@@ -25,9 +28,6 @@ import io.herald.http.server.HttpSite;
 import io.herald.http.server.QueryTime;
 import io.herald.lookup.registry.Directory;
 import io.herald.lookup.registry.ProducerInfo;
-import io.herald.protocol.http.BoundedBody;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.ResponseDeadline;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpClient;
@@ -134,9 +134,9 @@ final class Nodes {
     }
 
     /** Wraps an in-memory error response from this node. */
-    static Reply of(akka.http.javadsl.model.HttpResponse refusal, ResponseMemory memory) {
-      HttpEntity.Strict body = (HttpEntity.Strict) refusal.entity();
-      return new Reply(refusal.status().intValue(), body.getData().toArray(), memory);
+    static Reply of(akka.http.javadsl.model.HttpResponse rejection, ResponseMemory memory) {
+      HttpEntity.Strict body = (HttpEntity.Strict) rejection.entity();
+      return new Reply(rejection.status().intValue(), body.getData().toArray(), memory);
     }
 
     boolean isOk() {
@@ -154,13 +154,13 @@ final class Nodes {
     }
 
     /** Returns this reply, or throws the node's error. */
-    Reply orRefusal() {
+    Reply orRejection() {
       if (isOk()) {
         return this;
       }
-      JsonNode refusal = json();
-      String message = refusal.path("message").asText(refusal.asText());
-      throw new HttpError(status, cut(refusal.path("code").asText(message)), cut(message));
+      JsonNode rejection = json();
+      String message = rejection.path("message").asText(rejection.asText());
+      throw new HttpError(status, cut(rejection.path("code").asText(message)), cut(message));
     }
   }
 
@@ -208,7 +208,7 @@ final class Nodes {
     }
 
     /** Returns these responses, or throws the first error if there are none. */
-    Gathered<A> orRefusal() {
+    Gathered<A> orRejection() {
       if (answers.isEmpty() && !problems.isEmpty()) {
         throw new HttpError(502, "NODE_ERROR", problems.get(0).message());
       }
@@ -525,7 +525,7 @@ final class Nodes {
   /** GETs an nsqd API endpoint; an error response fails the stage. */
   CompletionStage<JsonNode> get(Node node, ConsoleUser user, String target) {
     return ask(node, user, "GET", target, SHORT_TIMEOUT)
-        .thenApply(reply -> reply.orRefusal().json());
+        .thenApply(reply -> reply.orRejection().json());
   }
 
   /** GETs an endpoint from several nodes; the stage never fails. */
@@ -542,11 +542,11 @@ final class Nodes {
     for (Node next : of.subList(1, of.size())) {
       answer =
           answer.exceptionallyCompose(
-              refusal ->
+              rejection ->
                   getNaming(next, user, target)
                       .exceptionallyCompose(
                           other ->
-                              CompletableFuture.failedStage(isSilence(other) ? other : refusal)));
+                              CompletableFuture.failedStage(isSilence(other) ? other : rejection)));
     }
     return answer;
   }
@@ -605,9 +605,9 @@ final class Nodes {
    * results of all nodes.
    */
   private static String ownShare(String target) {
-    String stats = OwnerStats.PATH + "?";
+    String stats = LeaderStats.PATH + "?";
     return target.startsWith(stats) && target.contains("topic=")
-        ? stats + OwnerStats.LOCAL + "=true&" + target.substring(stats.length())
+        ? stats + LeaderStats.LOCAL + "=true&" + target.substring(stats.length())
         : target;
   }
 
@@ -776,8 +776,8 @@ final class Nodes {
               ? new Endpoint(node.host(), node.httpPort()).url("http")
               : new Endpoint(node.host(), httpsPort).url("https");
       return HttpUrl.request(server + target);
-    } catch (IllegalArgumentException refused) {
-      throw new HttpError(502, SILENT, "it " + refused.getMessage());
+    } catch (IllegalArgumentException rejected) {
+      throw new HttpError(502, SILENT, "it " + rejected.getMessage());
     }
   }
 

@@ -426,7 +426,7 @@ record NsqadminApi(
                     owner ->
                         nodes
                             .ask(owner, user, "POST", delete, Nodes.LONG_TIMEOUT)
-                            .thenApply(Nodes.Reply::orRefusal)))
+                            .thenApply(Nodes.Reply::orRejection)))
         .handle(
             (deleted, failure) -> {
               if (failure != null) {

@@ -624,7 +624,7 @@ final class Views {
     String path = query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
     return nodes
         .get(nodes.heralds(topic), user, path + user.rawQuery())
-        .thenApply(gathered -> new Settings(gathered.orRefusal().byName(), gathered.problems()));
+        .thenApply(gathered -> new Settings(gathered.orRejection().byName(), gathered.problems()));
   }
 
   private record NodeList(
@@ -742,7 +742,7 @@ final class Views {
         .thenApply(
             gathered -> {
               ConnectionList all = new ConnectionList(0, List.of());
-              for (Map.Entry<Node, JsonNode> each : gathered.orRefusal().answers().entrySet()) {
+              for (Map.Entry<Node, JsonNode> each : gathered.orRejection().answers().entrySet()) {
                 each.getValue().path("connections").forEach(each.getKey()::mark);
                 ConnectionList more =
                     HeraldJson.MAPPER.convertValue(each.getValue(), ConnectionList.class);
@@ -770,7 +770,7 @@ final class Views {
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     return nodes
         .get(nodes.heralds(), user, "/audit")
-        .thenApply(gathered -> audit(gathered.orRefusal(), filter, offset));
+        .thenApply(gathered -> audit(gathered.orRejection(), filter, offset));
   }
 
   private Audit audit(Gathered<JsonNode> gathered, String filter, long offset) {

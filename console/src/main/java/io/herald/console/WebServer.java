@@ -1,9 +1,9 @@
 package io.herald.console;
 
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.protocol.http.BoundedBody;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.ResponseDeadline;
+import io.herald.common.http.BoundedBody;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.http.ResponseDeadline;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;

@@ -178,26 +178,26 @@ record ChannelRoutes(Broker broker) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
     List<Long> ids = exchange.query().messageIds(CANCEL_IDS_MAX);
-    Map<String, HttpError> refused = new LinkedHashMap<>();
+    Map<String, HttpError> rejected = new LinkedHashMap<>();
     CompletionStage<?> all = CompletableFuture.completedStage(null);
     for (long id : ids) {
-      all = all.thenCompose(before -> cancel(topic, new CancelMessage(id, channel), refused));
+      all = all.thenCompose(before -> cancel(topic, new CancelMessage(id, channel), rejected));
     }
     return (ids.size() == 1 ? all : BrokerException.afterStoring(all))
         .thenApply(
             ended -> {
               List<String> done =
-                  ids.stream().map(MessageId::toString).filter(not(refused::containsKey)).toList();
+                  ids.stream().map(MessageId::toString).filter(not(rejected::containsKey)).toList();
               if (done.isEmpty()) {
-                throw refused.values().iterator().next();
+                throw rejected.values().iterator().next();
               }
               return new Cancelled(
-                  topic, channel, done.get(0), true, done.size(), List.copyOf(refused.keySet()));
+                  topic, channel, done.get(0), true, done.size(), List.copyOf(rejected.keySet()));
             });
   }
 
   private CompletionStage<?> cancel(
-      TopicName topic, CancelMessage request, Map<String, HttpError> refused) {
+      TopicName topic, CancelMessage request, Map<String, HttpError> rejected) {
     return broker
         .ask(topic, request)
         .exceptionally(
@@ -210,7 +210,7 @@ record ChannelRoutes(Broker broker) {
                     ? e
                     : new CompletionException(failure);
               }
-              refused.put(MessageId.toString(request.id()), error);
+              rejected.put(MessageId.toString(request.id()), error);
               return null;
             });
   }

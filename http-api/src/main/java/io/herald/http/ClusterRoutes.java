@@ -133,12 +133,12 @@ final class ClusterRoutes {
   }
 
   private static <T> CompletionStage<T> explained(
-      CompletionStage<T> request, String refusalCode, boolean isQuery) {
+      CompletionStage<T> request, String rejectionCode, boolean isQuery) {
     return request.exceptionally(
         failure -> {
           Throwable cause = HttpError.rootOf(failure);
           if (cause instanceof IllegalStateException) {
-            throw new HttpError(409, refusalCode, cause.getMessage());
+            throw new HttpError(409, rejectionCode, cause.getMessage());
           }
           if (cause instanceof IOException) {
             String message = cause.getMessage() + "; it is safe to try again";

@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ByteSize;
 import io.herald.config.Durability;
@@ -14,7 +15,6 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.lookup.announce.Nsqlookupds;
-import io.herald.protocol.text.GoDuration;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;

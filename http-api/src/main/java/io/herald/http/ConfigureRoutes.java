@@ -115,7 +115,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     if (change.values().isEmpty()) {
       throw HttpError.invalid("no setting given; add NAME=VALUE");
     }
-    return refuseCircle(topic, channel.map(name -> Map.of(name, change.values())).orElse(Map.of()))
+    return rejectCircle(topic, channel.map(name -> Map.of(name, change.values())).orElse(Map.of()))
         .thenCompose(done -> broker.change(topic, change))
         .thenCompose(
             done ->
@@ -146,7 +146,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
 
   private CompletionStage<Declared> apply(TopicName topic, DeclarationBody wanted) {
     int partitions = initialPartitions(wanted);
-    return refuseCircle(topic, wanted.channels())
+    return rejectCircle(topic, wanted.channels())
         .thenCompose(done -> ifExists(topic))
         .thenCompose(
             before ->
@@ -221,7 +221,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
         .thenApply(expanded -> new Declared(topic, changes, expanded.warnings()));
   }
 
-  private CompletionStage<Void> refuseCircle(
+  private CompletionStage<Void> rejectCircle(
       TopicName topic, Map<ChannelName, Map<String, String>> channels) {
     Map<ChannelName, String> targets = new TreeMap<>();
     channels.forEach((channel, values) -> targets.put(channel, values.get(DEAD_LETTER_TOPIC)));

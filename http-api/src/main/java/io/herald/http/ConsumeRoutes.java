@@ -246,11 +246,11 @@ record ConsumeRoutes(Broker broker) {
     String given = query.find("reason").or(() -> query.find("why")).or(() -> dead).orElse("");
     String reason = given.substring(0, Math.min(given.length(), REASON_LENGTH_MAX));
     if (reason.isEmpty() && dead.isEmpty()) {
-      refuse(query, "id", "needs dead=TEXT or reason=TEXT; to requeue a message, use its receipt");
+      reject(query, "id", "needs dead=TEXT or reason=TEXT; to requeue a message, use its receipt");
       return settle(exchange, Settlement.REQUEUE);
     }
     if (dead.isPresent()) {
-      refuse(query, "delay", "cannot be combined with dead");
+      reject(query, "delay", "cannot be combined with dead");
     }
     long delay = dead.isPresent() ? Settlement.NEVER : delayMillis(query);
     boolean isDenied = !exchange.caller().orElse(Caller.ANONYMOUS).mayDeadLetter(topic, channel);
@@ -259,8 +259,8 @@ record ConsumeRoutes(Broker broker) {
           exchange,
           (holder, ids) -> new FailMessages(channel, ids, holder, 0, delay, reason, isDenied));
     }
-    refuse(query, "receipt", "cannot be combined with id");
-    refuse(query, "delay", "cannot be combined with id; give it in the consumer's REQ");
+    reject(query, "receipt", "cannot be combined with id");
+    reject(query, "delay", "cannot be combined with id; give it in the consumer's REQ");
     long timestamp = timestamp(query, hasAmbiguousIds.test(topic));
     List<Long> id = query.messageIds(1);
     return settle(
@@ -274,7 +274,7 @@ record ConsumeRoutes(Broker broker) {
             exchange.runtime().executor());
   }
 
-  private static void refuse(QueryParameters query, String parameter, String problem) {
+  private static void reject(QueryParameters query, String parameter, String problem) {
     if (query.find(parameter).isPresent()) {
       throw HttpError.invalid(parameter + ": " + problem);
     }
@@ -351,8 +351,8 @@ record ConsumeRoutes(Broker broker) {
             failure -> {
               boolean isNothingDone =
                   answers.stream().allMatch(CompletableFuture::isCompletedExceptionally);
-              CompletionStage<Void> refusal = CompletableFuture.failedStage(failure);
-              return isNothingDone ? refusal : BrokerException.afterStoring(refusal);
+              CompletionStage<Void> rejection = CompletableFuture.failedStage(failure);
+              return isNothingDone ? rejection : BrokerException.afterStoring(rejection);
             })
         .thenApply(
             answered -> {

@@ -34,7 +34,7 @@ public interface NodeStatus {
    *
    * @param node its name or its cluster address
    * @return fails with an HttpError, with an IllegalStateException for the operator if the store
-   *     refuses, or with an IOException if a retry may help
+   *     rejects, or with an IOException if a retry may help
    */
   CompletionStage<RemovalProgress> remove(String node);
 

@@ -255,8 +255,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private static Map<String, String> ext(Exchange exchange) {
     try {
       return Headers.parse(exchange.query().find("ext").orElse(""));
-    } catch (IllegalArgumentException refused) {
-      throw new HttpError(400, "INVALID_JSON_HEADER - " + refused.getMessage());
+    } catch (IllegalArgumentException rejected) {
+      throw new HttpError(400, "INVALID_JSON_HEADER - " + rejected.getMessage());
     }
   }
 
@@ -356,10 +356,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           .map(PublishRoutes::answer)
           .orElseGet(() -> Responses.text(OK));
     }
-    HttpResponse refused = Responses.error(HttpError.of(failure));
+    HttpResponse rejected = Responses.error(HttpError.of(failure));
     return intake.published == 0 || intake.isReordered
-        ? refused
-        : refused.addHeader(RawHeader.create("Herald-Published", Long.toString(intake.published)));
+        ? rejected
+        : rejected.addHeader(RawHeader.create("Herald-Published", Long.toString(intake.published)));
   }
 
   private long deferMillis(QueryParameters query) {
@@ -400,7 +400,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private long bodyBytes;
     private long published;
     private Published first; // null = nothing published yet
-    private HttpError refusal;
+    private HttpError rejection;
     private boolean isReordered; // the published messages may not be the first ones
 
     MessageIntake(
@@ -419,7 +419,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
     /** Consumes a chunk of the body; after an error, the rest is discarded. */
     CompletionStage<Done> accept(ByteString chunk) {
-      if (refusal != null) {
+      if (rejection != null) {
         return DONE;
       }
       byte[] bytes = chunk.toArrayUnsafe();
@@ -431,17 +431,17 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         if (bodyBytes > sentMax) {
           throw new HttpError(413, "BODY_TOO_BIG");
         }
-        refuseTooLarge();
+        rejectTooLarge();
 
       } catch (HttpError broken) {
-        refusal = broken;
+        rejection = broken;
         return DONE;
       }
       int limit = published == 0 ? ATOMIC_BYTES : PIECE_BYTES;
       return reserve()
           .thenCompose(
               done ->
-                  refusal == null
+                  rejection == null
                           && splitter instanceof MessageSplitter.Lines
                           && splitter.messages.closedBytes() > limit
                       ? publish(splitter.messages.take())
@@ -465,30 +465,30 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
               ClientMemory.ofPublish((long) (scale * held), (long) (scale * weightedCount())), held)
           .exceptionally(
               failure -> {
-                refusal = HttpError.of(failure);
+                rejection = HttpError.of(failure);
                 return Done.getInstance();
               });
     }
 
     /** Ends the body: publishes the rest, or fails with the earlier error. */
     CompletionStage<Done> finish() {
-      if (refusal == null) {
+      if (rejection == null) {
         try {
           splitter.end();
-          refuseTooLarge();
+          rejectTooLarge();
         } catch (HttpError early) {
-          refusal = early;
+          rejection = early;
         }
       }
       boolean whole = published == 0 && splitter.messages.closedBytes() <= ATOMIC_BYTES;
       CompletionStage<Done> rest =
-          refusal != null
+          rejection != null
               ? DONE
               : splitter instanceof MessageSplitter.Events events && !events.keys.isEmpty()
                   ? publishEvents(events, whole)
                   : publishRest(splitter.messages.take(), whole);
       return rest.thenCompose(
-          done -> refusal == null ? DONE : CompletableFuture.failedStage(refusal));
+          done -> rejection == null ? DONE : CompletableFuture.failedStage(rejection));
     }
 
     private long weightedCount() {
@@ -499,7 +499,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       return headerBytes + splitter.headerBytes > 0;
     }
 
-    private void refuseTooLarge() {
+    private void rejectTooLarge() {
       // An incomplete line may yet be skipped.
       long kept =
           bodyBytes
@@ -568,7 +568,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
                   done -> {
                     options = ofPart(ofRequest, key, events, part);
                     first = part.get(0) == 0 ? null : first; // the response has this part's ID
-                    return refusal != null
+                    return rejection != null
                         ? DONE
                         : publish(part.stream().map(bodies::get).toList());
                   });
@@ -622,7 +622,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       List<byte[]> others = messages.subList(end, messages.size());
       return publish(messages.subList(0, end))
           .thenCompose(
-              done -> refusal != null || others.isEmpty() ? DONE : publishRest(others, false));
+              done -> rejection != null || others.isEmpty() ? DONE : publishRest(others, false));
     }
 
     private CompletionStage<Done> publish(List<byte[]> messages) {
@@ -636,7 +636,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
               first = first == null ? stored : first;
               published += messages.size();
             } else {
-              refusal = HttpError.of(failure);
+              rejection = HttpError.of(failure);
             }
             return Done.getInstance();
           },

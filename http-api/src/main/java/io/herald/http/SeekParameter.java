@@ -2,10 +2,10 @@ package io.herald.http;
 
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.text.TimeText;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.text.TimeText;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.Optional;

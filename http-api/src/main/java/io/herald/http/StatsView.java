@@ -25,6 +25,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.text.Printable;
 import io.herald.config.HeraldVersion;
 import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.diagnosis.ChannelState;
@@ -34,7 +35,6 @@ import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.Printable;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.time.Duration;
@@ -217,9 +217,9 @@ record StatsView(
     private void writeConnections(ConnectionCounters counters) throws IOException {
       json.writeObjectFieldStart("connections");
       json.writeNumberField("open", counters.open());
-      json.writeNumberField("refused_total", counters.rejections().total(Reason.CONNECTION_LIMIT));
+      json.writeNumberField("rejected_total", counters.rejections().total(Reason.CONNECTION_LIMIT));
       json.writeNumberField(
-          "refused_per_address", counters.rejections().total(Reason.ADDRESS_LIMIT));
+          "rejected_per_address", counters.rejections().total(Reason.ADDRESS_LIMIT));
       json.writeNumberField("failed_handshakes", counters.rejections().total(Reason.TLS_HANDSHAKE));
       json.writeNumberField(
           "first_command_timeouts", counters.rejections().total(Reason.SLOW_REQUEST));

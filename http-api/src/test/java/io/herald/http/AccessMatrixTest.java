@@ -197,19 +197,19 @@ class AccessMatrixTest {
     Reply reply = probe.send(method, target, body, headers);
     int code = reply.code();
     if (code == 401 && headers.length == 0) {
-      assertRefused(reply, "UNAUTHORIZED", "the request needs a token");
+      assertRejected(reply, "UNAUTHORIZED", "the request needs a token");
       assertThat(reply.headers()).containsEntry("www-authenticate", "Bearer realm=\"herald\"");
     } else if (code == 401) {
-      assertRefused(reply, "INVALID_TOKEN", "the token is invalid");
+      assertRejected(reply, "INVALID_TOKEN", "the token is invalid");
       assertThat(reply.headers().get("www-authenticate")).endsWith("error=\"invalid_token\"");
     } else if (code == 403) {
-      assertRefused(reply, "FORBIDDEN", "this caller lacks the required role");
+      assertRejected(reply, "FORBIDDEN", "this caller lacks the required role");
     }
     return code == 401 || code == 403 ? Integer.toString(code) : "ok";
   }
 
   /** Accepts the error formats of OTLP, nsqd and Herald. */
-  private static void assertRefused(Reply reply, String code, String sentence) {
+  private static void assertRejected(Reply reply, String code, String sentence) {
     String own = "{\"code\":\"" + code + "\",\"message\":\"" + sentence;
     assertThat(reply.text())
         .satisfiesAnyOf(

@@ -14,7 +14,7 @@ class ChannelRoutesTest {
   private static final HttpProbe http = node.probe();
 
   /** Without a code, expects nsqd's error format. */
-  private static void expectRefusal(Reply reply, int status, String code, String message) {
+  private static void expectRejection(Reply reply, int status, String code, String message) {
     String start = code == null ? "{" : "{\"code\":\"" + code + "\",";
     assertThat(reply.text()).startsWith(start + "\"message\":\"" + message);
     assertThat(reply.code()).isEqualTo(status);
@@ -43,17 +43,17 @@ class ChannelRoutesTest {
             + " here",
       })
   void errorsNameTheBadParameter(String target, int status, String code, String message) {
-    expectRefusal(http.post(target, ""), status, code, message);
+    expectRejection(http.post(target, ""), status, code, message);
   }
 
   @Test
   void theYouzanBodyIsLimitedInSize() {
-    expectRefusal(
+    expectRejection(
         http.post("/channel/setoffset?topic=t&channel=c", "x".repeat(257)),
         413,
         null,
         "BODY_TOO_BIG");
-    expectRefusal(
+    expectRejection(
         http.post("/channel/setoffset?topic=t&channel=c", "virtual_queue:x"),
         400,
         null,

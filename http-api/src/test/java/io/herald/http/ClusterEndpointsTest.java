@@ -94,7 +94,7 @@ class ClusterEndpointsTest {
   void aRecoveryIsADryRunUnlessItIsExecuted() {
     assertThat(nsqlookupd.probe().post("/cluster/recover?lost=a,b&lost=c", "").text())
         .isEqualTo(
-            "{\"groups\":[{\"number\":1,\"holds_messages\":true,\"address\":\"h1:1\","
+            "{\"groups\":[{\"number\":1,\"has_messages\":true,\"address\":\"h1:1\","
                 + "\"source\":\"complete\",\"topics\":[\"a\",\"b\",\"c\"],\"replicas\":[]}],"
                 + "\"remaining_nodes\":1}");
     assertThat(nsqlookupd.probe().post("/cluster/recover?execute=true", "").text())

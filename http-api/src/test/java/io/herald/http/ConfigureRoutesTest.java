@@ -29,10 +29,10 @@ class ConfigureRoutesTest {
         "/channel/config?topic=t&channel=c&dead-letter-topic=t | dead-letter-topic: dead letters would loop: t/c to t",
       })
   void errorsNameTheBadParameter(String target, String message) {
-    expectRefusal(http.post(target, ""), message);
+    expectRejection(http.post(target, ""), message);
   }
 
-  private static void expectRefusal(Reply reply, String message) {
+  private static void expectRejection(Reply reply, String message) {
     assertThat(reply.text()).startsWith("{\"code\":\"").contains("\",\"message\":\"" + message);
     assertThat(reply.code()).isEqualTo(400);
   }
@@ -61,7 +61,7 @@ class ConfigureRoutesTest {
             + " would",
       })
   void anInvalidDeclarationChangesNothing(String json, String message) {
-    expectRefusal(http.post("/topic/apply?topic=t", json), message);
+    expectRejection(http.post("/topic/apply?topic=t", json), message);
     assertThat(http.get("/stats?topic=t&format=json").text()).doesNotContain("\"t\"");
   }
 }

@@ -54,10 +54,10 @@ class ErrorFormatTest {
   }
 
   private static void add(HttpProbe port, RouteTable table) {
-    HttpSite refusing = table.requiringTls(() -> 4152);
+    HttpSite rejecting = table.requiringTls(() -> 4152);
     Endpoint any = new Endpoint("127.0.0.1", 0);
     HttpProbe plain =
-        new HttpProbe(nsqd.server.bind(any, refusing).toCompletableFuture().join().port());
+        new HttpProbe(nsqd.server.bind(any, rejecting).toCompletableFuture().join().port());
     table
         .accessByRoute()
         .forEach(

@@ -56,7 +56,7 @@ class FastPathTest {
   @BeforeEach
   void forget() {
     node.broker.publishes.clear();
-    node.broker.refusePublish = null;
+    node.broker.rejectPublish = null;
   }
 
   @Test
@@ -253,12 +253,12 @@ class FastPathTest {
 
   @Test
   void errorsAreTheSameOnBothPaths() throws IOException {
-    for (BrokerException refusal :
+    for (BrokerException rejection :
         List.of(
             new BrokerException(Reason.NOT_STORED, "topic t is \"full\""),
             BrokerException.unknown("the message log cannot be written"),
             new BrokerException(Reason.EXITING, "exiting"))) {
-      node.broker.refusePublish = refusal;
+      node.broker.rejectPublish = rejection;
       assertAlike(publish(PUB, "", "x") + publish(PUB, "", "y"));
       assertAlike(publish(MPUB, "Connection: close\r\n", "x"));
     }

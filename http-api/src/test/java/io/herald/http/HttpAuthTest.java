@@ -267,7 +267,7 @@ class HttpAuthTest {
 
     new Callers(directory).token("other", "read").write();
     Await.until(
-        "the caller is refused again",
+        "the caller is rejected again",
         () -> http.send("GET", "/stats", new byte[0], callers.header("late")).code(),
         code -> code == 401);
   }

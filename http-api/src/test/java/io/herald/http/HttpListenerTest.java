@@ -68,11 +68,11 @@ class HttpListenerTest {
           .join();
 
       // The kernel may accept another connection until the event loop has closed the socket.
-      Await.until("connections are refused", () -> isRefused(node.probe()));
+      Await.until("connections are rejected", () -> isRejected(node.probe()));
     }
   }
 
-  private static boolean isRefused(HttpProbe http) {
+  private static boolean isRejected(HttpProbe http) {
     try {
       http.get("/ping");
       return false;

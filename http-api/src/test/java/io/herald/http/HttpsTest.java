@@ -142,7 +142,7 @@ class HttpsTest {
           .isEqualTo(
               "HTTP/1.0 400 Bad Request\r\n\r\n"
                   + "Client sent an HTTP request to an HTTPS server.\n");
-      Await.until("the refusal is counted", () -> refused(node), count -> count == 1);
+      Await.until("the rejection is counted", () -> rejected(node), count -> count == 1);
       assertThat(tls.probe(node).get("/ping").text()).isEqualTo("OK");
     }
   }
@@ -160,7 +160,7 @@ class HttpsTest {
       HttpProbe untrusted = tls.probe(node, others.issue("app", KeyKind.EC_P256));
       assertThatThrownBy(() -> untrusted.get("/ping"))
           .isInstanceOfAny(UncheckedIOException.class, AssertionError.class);
-      Await.until("the refusal is counted", () -> refused(node), count -> count == 2);
+      Await.until("the rejection is counted", () -> rejected(node), count -> count == 2);
     }
   }
 
@@ -179,12 +179,12 @@ class HttpsTest {
         assertThatThrownBy(() -> probe.get("/ping"))
             .isInstanceOfAny(UncheckedIOException.class, AssertionError.class);
         // The client may fail before the server logs, and the order of the lines is checked.
-        Await.until("the refusal is logged", log::lines, lines -> lines.size() > before);
+        Await.until("the rejection is logged", log::lines, lines -> lines.size() > before);
       }
       new HttpProbe(node.securePort()).raw("GET / HTTP/1.1\r\n\r\n".getBytes(UTF_8), false);
 
-      Await.until("the refusals are logged", log::lines, lines -> lines.size() >= 3);
-      assertThat(refused(node)).isEqualTo(3);
+      Await.until("the rejections are logged", log::lines, lines -> lines.size() >= 3);
+      assertThat(rejected(node)).isEqualTo(3);
       assertThat(log.lines())
           .allMatch(line -> line.startsWith("client 127.0.0.1:"))
           .map(line -> line.replaceFirst(".*?failed: ", ""))
@@ -213,7 +213,7 @@ class HttpsTest {
 
       assertThatThrownBy(socket::startHandshake)
           .hasMessageContaining("Received fatal alert: handshake_failure");
-      Await.until("the refusal is counted", () -> refused(node), count -> count == 1);
+      Await.until("the rejection is counted", () -> rejected(node), count -> count == 1);
     }
   }
 
@@ -274,7 +274,7 @@ class HttpsTest {
     }
   }
 
-  private static long refused(TestNode node) {
+  private static long rejected(TestNode node) {
     return node.broker.stats().rejections().total(Reason.TLS_HANDSHAKE);
   }
 }

@@ -62,8 +62,8 @@ final class MemoryBroker implements Broker {
   }
 
   final List<Publish> publishes = new CopyOnWriteArrayList<>();
-  volatile BrokerException refusePublish;
-  volatile int publishesBeforeRefusal;
+  volatile BrokerException rejectPublish;
+  volatile int publishesBeforeRejection;
   volatile boolean silent;
   volatile Cancellation latestCancellation;
 
@@ -125,8 +125,8 @@ final class MemoryBroker implements Broker {
     if (held != null) {
       return held;
     }
-    if (refusePublish != null && publishes.size() >= publishesBeforeRefusal) {
-      return CompletableFuture.failedStage(refusePublish);
+    if (rejectPublish != null && publishes.size() >= publishesBeforeRejection) {
+      return CompletableFuture.failedStage(rejectPublish);
     }
     if (remembers) {
       String thread = Thread.currentThread().getName();
@@ -225,7 +225,7 @@ final class MemoryBroker implements Broker {
   private CompletionStage<Done> onTopic(TopicName topic, Consumer<TopicStats> action) {
     TopicStats found = stats.topics().get(topic);
     if (found == null) {
-      return refused(Reason.TOPIC_NOT_FOUND);
+      return rejected(Reason.TOPIC_NOT_FOUND);
     }
     action.accept(found);
     return done();
@@ -235,17 +235,17 @@ final class MemoryBroker implements Broker {
       TopicName topic, ChannelName channel, Consumer<ChannelStats> action) {
     TopicStats found = stats.topics().get(topic);
     if (found == null) {
-      return refused(Reason.TOPIC_NOT_FOUND);
+      return rejected(Reason.TOPIC_NOT_FOUND);
     }
     ChannelStats ofTopic = found.channels().get(channel);
     if (ofTopic == null) {
-      return refused(Reason.CHANNEL_NOT_FOUND);
+      return rejected(Reason.CHANNEL_NOT_FOUND);
     }
     action.accept(ofTopic);
     return done();
   }
 
-  private static CompletionStage<Done> refused(Reason reason) {
+  private static CompletionStage<Done> rejected(Reason reason) {
     return CompletableFuture.failedStage(new BrokerException(reason, "test"));
   }
 

@@ -76,8 +76,8 @@ class MessageSplitterTest {
       }
       splitter.end();
       collect(splitter, found);
-    } catch (HttpError refused) {
-      return List.of("refused", refused.getMessage());
+    } catch (HttpError rejected) {
+      return List.of("rejected", rejected.getMessage());
     }
     return found;
   }
@@ -90,7 +90,7 @@ class MessageSplitterTest {
     List<String> messages = new ArrayList<>();
     for (String line : new String(body, ISO_8859_1).split("\n", -1)) {
       if (line.length() > MESSAGE_MAX) {
-        return List.of("refused", "MSG_TOO_BIG");
+        return List.of("rejected", "MSG_TOO_BIG");
       }
       if (!line.isEmpty()) {
         messages.add(line);
@@ -103,13 +103,13 @@ class MessageSplitterTest {
     ByteBuffer in = ByteBuffer.wrap(body);
     int count = in.remaining() < 4 ? 0 : in.getInt();
     if (count <= 0 || count > (BODY_MAX - 4) / 5) {
-      return List.of("refused", "BAD_BODY");
+      return List.of("rejected", "BAD_BODY");
     }
     List<String> messages = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       int size = in.remaining() < 4 ? 0 : in.getInt();
       if (size <= 0 || size > MESSAGE_MAX || size > in.remaining()) {
-        return List.of("refused", "BAD_MESSAGE");
+        return List.of("rejected", "BAD_MESSAGE");
       }
       messages.add(new String(body, in.position(), size, ISO_8859_1));
       in.position(in.position() + size);

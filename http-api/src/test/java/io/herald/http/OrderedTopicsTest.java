@@ -24,9 +24,9 @@ class OrderedTopicsTest {
   @Test
   void anExistingUnorderedTopicCannotBecomeOrdered() {
     http.post("/topic/create?topic=plain", "");
-    Reply refused = http.post("/topic/create?topic=plain&ordered=true", "");
-    assertThat(refused.code()).isEqualTo(409);
-    assertThat(refused.text()).contains("TOPIC_NOT_ORDERED");
+    Reply rejected = http.post("/topic/create?topic=plain&ordered=true", "");
+    assertThat(rejected.code()).isEqualTo(409);
+    assertThat(rejected.text()).contains("TOPIC_NOT_ORDERED");
   }
 
   @Test

@@ -67,8 +67,8 @@ class OtlpRouteTest {
   @BeforeEach
   void reset() {
     node.broker.publishes.clear();
-    node.broker.refusePublish = null;
-    node.broker.publishesBeforeRefusal = 0;
+    node.broker.rejectPublish = null;
+    node.broker.publishesBeforeRejection = 0;
   }
 
   private static Reply post(String target, byte[] body, String... headers) {
@@ -162,7 +162,7 @@ class OtlpRouteTest {
   @EnumSource
   void everyFailureOfTheBrokerIsRetryableAndHidesPaths(BrokerException.Reason reason)
       throws IOException {
-    node.broker.refusePublish =
+    node.broker.rejectPublish =
         new BrokerException(reason, "cannot write /var/secret/log " + "x".repeat(200));
 
     Reply reply = post(OWN, request(List.of("x"), "a"), PROTOBUF);
@@ -176,12 +176,12 @@ class OtlpRouteTest {
   void aRetryStoresOnlyTheRestButARepeatedRequestIsStoredAgain() {
     List<String> bodies = Stream.of("1", "2", "3").map(each -> each.repeat(600_000)).toList();
     byte[] request = request(bodies, "a");
-    node.broker.refusePublish = BrokerException.notStored("the disk is full");
-    node.broker.publishesBeforeRefusal = 1;
+    node.broker.rejectPublish = BrokerException.notStored("the disk is full");
+    node.broker.publishesBeforeRejection = 1;
     assertThat(post(OWN, request, PROTOBUF).code()).isEqualTo(503);
     assertThat(post(OWN, request, PROTOBUF).text()).contains("Other records");
 
-    node.broker.refusePublish = null;
+    node.broker.rejectPublish = null;
     for (String target : List.of(PATH + "?topic=second", OWN, OWN)) {
       assertThat(post(target, request, PROTOBUF).code()).isEqualTo(200);
     }
@@ -197,10 +197,10 @@ class OtlpRouteTest {
     PublishTraffic traffic = node.broker.stats().traffic();
     traffic.opened(own, TopicSettings.DEFAULTS);
     byte[] request = request(List.of("x"), "a", "b");
-    node.broker.refusePublish = BrokerException.notStored("the disk is full");
-    node.broker.publishesBeforeRefusal = 1;
+    node.broker.rejectPublish = BrokerException.notStored("the disk is full");
+    node.broker.publishesBeforeRejection = 1;
     assertThat(post(OWN, request, PROTOBUF).code()).isEqualTo(503);
-    node.broker.refusePublish = null;
+    node.broker.rejectPublish = null;
 
     node.probe().send("POST", OWN, request, PROTOBUF, callers.header("till"));
     traffic.closed(own);

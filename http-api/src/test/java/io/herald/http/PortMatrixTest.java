@@ -132,7 +132,7 @@ class PortMatrixTest {
             try {
               possible.add(
                   key(settings(required, certificates.toString(), httpAuth.toString(), auth)));
-            } catch (SettingException refused) {
+            } catch (SettingException rejected) {
               // no node starts with these
             }
           }
@@ -267,7 +267,7 @@ class PortMatrixTest {
       int port, HttpProbe.Sockets client, String method, String target, String header) {
     try {
       return new HttpProbe(port, client).send(method, target, new byte[0], header).code();
-    } catch (UncheckedIOException | AssertionError refused) {
+    } catch (UncheckedIOException | AssertionError rejected) {
       return 0;
     }
   }

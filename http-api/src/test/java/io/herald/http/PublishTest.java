@@ -41,8 +41,8 @@ class PublishTest {
   @BeforeEach
   void forget() {
     node.broker.publishes.clear();
-    node.broker.refusePublish = null;
-    node.broker.publishesBeforeRefusal = 0;
+    node.broker.rejectPublish = null;
+    node.broker.publishesBeforeRejection = 0;
   }
 
   @Test
@@ -239,8 +239,8 @@ class PublishTest {
 
   @Test
   void aPartialFailureReportsHowManyMessagesWerePublished() {
-    node.broker.publishesBeforeRefusal = 2;
-    node.broker.refusePublish = new BrokerException(Reason.NOT_STORED, "topic t is full");
+    node.broker.publishesBeforeRejection = 2;
+    node.broker.rejectPublish = new BrokerException(Reason.NOT_STORED, "topic t is full");
 
     Reply reply = http.send("POST", "/mpub?topic=t", lines(12 * MIB));
 
@@ -252,7 +252,7 @@ class PublishTest {
 
   @Test
   void aStoppingNodeReportsThatItIsExiting() {
-    node.broker.refusePublish = new BrokerException(Reason.EXITING, "exiting");
+    node.broker.rejectPublish = new BrokerException(Reason.EXITING, "exiting");
 
     assertThat(http.post("/pub?topic=t", "x").code()).isEqualTo(503);
     assertThat(http.post("/mpub?topic=t", "x").text()).isEqualTo("{\"message\":\"EXITING\"}");

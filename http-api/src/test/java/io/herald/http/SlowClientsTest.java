@@ -46,7 +46,7 @@ class SlowClientsTest {
           .as("closed while it sends")
           .isTrue();
       Await.until(
-          "the client is counted", () -> refused(node, Reason.SLOW_REQUEST), count -> count == 1);
+          "the client is counted", () -> rejected(node, Reason.SLOW_REQUEST), count -> count == 1);
       Await.until("a good client is answered", node.probe()::answersPing);
     }
   }
@@ -60,7 +60,7 @@ class SlowClientsTest {
       }
       Await.until(
           "the clients are counted",
-          () -> refused(node, Reason.SLOW_REQUEST),
+          () -> rejected(node, Reason.SLOW_REQUEST),
           count -> count == silent.size());
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
       for (Socket socket : silent) {
@@ -78,10 +78,10 @@ class SlowClientsTest {
   void aClientMayPauseAfterItsFirstRequest() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connectWith(PING)) {
-      long before = refused(node, Reason.SLOW_REQUEST);
+      long before = rejected(node, Reason.SLOW_REQUEST);
       Await.pass(Duration.ofMillis(2 * timeoutMillis));
       assertThat(ping(socket)).isEqualTo("OK");
-      assertThat(refused(node, Reason.SLOW_REQUEST)).isEqualTo(before);
+      assertThat(rejected(node, Reason.SLOW_REQUEST)).isEqualTo(before);
     }
   }
 
@@ -106,12 +106,12 @@ class SlowClientsTest {
 
       Await.until(
           "both clients are counted",
-          () -> refused(node, Reason.TLS_HANDSHAKE),
+          () -> rejected(node, Reason.TLS_HANDSHAKE),
           count -> count == 2);
       assertThat(silent.getInputStream().read()).isEqualTo(-1);
       assertThat(half.getInputStream().readAllBytes().length).isLessThan(100);
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
-      assertThat(refused(node, Reason.SLOW_REQUEST)).isZero();
+      assertThat(rejected(node, Reason.SLOW_REQUEST)).isZero();
       Await.until("a good client is answered", tls.probe(node)::answersPing);
     }
   }
@@ -124,15 +124,15 @@ class SlowClientsTest {
       Await.until(
           "a client is counted as slow, and not as a failed handshake",
           () -> {
-            long silent = refused(node, Reason.SLOW_REQUEST);
-            long handshakes = refused(node, Reason.TLS_HANDSHAKE);
+            long silent = rejected(node, Reason.SLOW_REQUEST);
+            long handshakes = rejected(node, Reason.TLS_HANDSHAKE);
             try (Socket socket = tls.probe(node).connect()) {
               assertThat(ended(socket)).isTrue();
             } catch (IOException slowHandshake) {
               return false;
             }
-            return refused(node, Reason.SLOW_REQUEST) == silent + 1
-                && refused(node, Reason.TLS_HANDSHAKE) == handshakes;
+            return rejected(node, Reason.SLOW_REQUEST) == silent + 1
+                && rejected(node, Reason.TLS_HANDSHAKE) == handshakes;
           });
     }
   }
@@ -141,13 +141,13 @@ class SlowClientsTest {
   void aTricklingBodyTimesOut() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connectWith(PING)) {
-      long before = refused(node, Reason.SLOW_REQUEST);
+      long before = rejected(node, Reason.SLOW_REQUEST);
       send(socket, "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
 
       assertThat(trickle(socket, "x".repeat(10_000))).as("closed while it sends").isTrue();
       Await.until(
           "the client is counted",
-          () -> refused(node, Reason.SLOW_REQUEST),
+          () -> rejected(node, Reason.SLOW_REQUEST),
           count -> count == before + 1);
       Await.until("all connections are closed", () -> open(node), open -> open == 0);
       assertThat(node.broker.publishes).isEmpty();
@@ -164,11 +164,11 @@ class SlowClientsTest {
         head.formatted(1) + "x" + head.formatted(start.length() + rest.length()) + start;
     try (TestNode node = TestNode.configured("herald.http.body-rate-min = 1", impatient);
         Socket socket = node.probe().connectWith(requests)) {
-      long before = refused(node, Reason.SLOW_REQUEST);
+      long before = rejected(node, Reason.SLOW_REQUEST);
       assertThat(trickle(socket, rest)).isFalse();
       socket.setSoTimeout(Await.limitMillis());
       assertThat(answer(socket)).isEqualTo("OK");
-      assertThat(refused(node, Reason.SLOW_REQUEST)).isEqualTo(before);
+      assertThat(rejected(node, Reason.SLOW_REQUEST)).isEqualTo(before);
     }
   }
 
@@ -182,7 +182,7 @@ class SlowClientsTest {
         try (Socket third = node.probe().connect()) {
           assertThat(ended(third)).isTrue();
         }
-        assertThat(refused(node, Reason.ADDRESS_LIMIT)).isEqualTo(1);
+        assertThat(rejected(node, Reason.ADDRESS_LIMIT)).isEqualTo(1);
         assertThat(open(node)).isEqualTo(2);
       }
       Await.until("there is room again", () -> open(node), open -> open == 1);
@@ -209,7 +209,7 @@ class SlowClientsTest {
       }
       assertThat(node.probe().get("/ping").text()).isEqualTo("OK");
       assertThat(node.probe().post("/pub?topic=t", "x").text()).isEqualTo("OK");
-      assertThat(refused(node, Reason.CONNECTION_LIMIT)).isGreaterThanOrEqualTo(30);
+      assertThat(rejected(node, Reason.CONNECTION_LIMIT)).isGreaterThanOrEqualTo(30);
     } finally {
       for (Socket socket : sockets) {
         socket.close();
@@ -232,7 +232,7 @@ class SlowClientsTest {
       Await.until("one waits for the memory of the others", node.runtime.memory()::hasWaiters);
       assertThat(node.probe().post("/pub?topic=t", "x").text()).isEqualTo("OK");
       assertThat(node.probe().post("/pub?topic=t", "x".repeat(900_000)).text()).isEqualTo("OK");
-      assertThat(refused(node, Reason.SLOW_REQUEST)).isPositive();
+      assertThat(rejected(node, Reason.SLOW_REQUEST)).isPositive();
     }
   }
 
@@ -339,7 +339,7 @@ class SlowClientsTest {
     }
   }
 
-  private static long refused(TestNode node, Reason reason) {
+  private static long rejected(TestNode node, Reason reason) {
     return node.broker.stats().rejections().total(reason);
   }
 

@@ -38,7 +38,7 @@ class StatsTest {
       "\"e2e_processing_latency\":{\"count\":0,\"percentiles\":null}";
 
   private static final String CONNECTIONS =
-      "\"connections\":{\"open\":1,\"refused_total\":0,\"refused_per_address\":0,"
+      "\"connections\":{\"open\":1,\"rejected_total\":0,\"rejected_per_address\":0,"
           + "\"failed_handshakes\":0,\"first_command_timeouts\":0}";
 
   private final TestNode node = TestNode.start();
@@ -124,7 +124,7 @@ class StatsTest {
   }
 
   @Test
-  void refusedConnectionsAreCounted() {
+  void rejectedConnectionsAreCounted() {
     node.broker.stats().rejections().count(Port.TCP, Reason.CONNECTION_LIMIT);
     node.broker.stats().rejections().count(Port.TCP, Reason.ADDRESS_LIMIT);
     node.broker.stats().rejections().count(Port.TCP, Reason.TLS_HANDSHAKE);
@@ -132,7 +132,7 @@ class StatsTest {
 
     assertThat(get("format=json"))
         .endsWith(
-            "\"connections\":{\"open\":1,\"refused_total\":1,\"refused_per_address\":1,"
+            "\"connections\":{\"open\":1,\"rejected_total\":1,\"rejected_per_address\":1,"
                 + "\"failed_handshakes\":1,\"first_command_timeouts\":1}}");
   }
 

@@ -29,9 +29,9 @@ final class TlsSockets implements HttpProbe.Sockets {
     }
     try {
       socket.startHandshake();
-    } catch (IOException refused) {
+    } catch (IOException rejected) {
       socket.close();
-      throw refused;
+      throw rejected;
     }
     return socket;
   }

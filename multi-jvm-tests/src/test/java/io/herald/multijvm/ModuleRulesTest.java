@@ -30,7 +30,7 @@ import com.tngtech.archunit.lang.ArchRule;
 import io.herald.broker.shard.BrokerSerializer;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.LoadBalancer;
-import io.herald.protocol.text.RegexSet;
+import io.herald.common.text.RegexSet;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -50,6 +50,7 @@ import java.util.regex.Pattern;
 @ArchTag("long")
 @AnalyzeClasses(packages = "io.herald", importOptions = DoNotIncludeTests.class)
 class ModuleRulesTest {
+  private static final String COMMON = "io.herald.common..";
   private static final String PROTOCOL = "io.herald.protocol..";
   private static final String CONFIG = "io.herald.config..";
   private static final String CLUSTER = "io.herald.cluster..";
@@ -66,14 +67,15 @@ class ModuleRulesTest {
   private static final String TESTKIT = "io.herald.testkit..";
   private static final String APPS = "io.herald.apps..";
 
-  @ArchTest static final ArchRule PROTOCOL_STANDS_ALONE = only(PROTOCOL);
+  @ArchTest static final ArchRule COMMON_STANDS_ALONE = only(COMMON);
+
+  @ArchTest static final ArchRule PROTOCOL_KNOWS_ONLY_COMMON = only(PROTOCOL);
 
   @ArchTest static final ArchRule CONFIG_KNOWS_THE_PROTOCOL = only(CONFIG, PROTOCOL);
 
   @ArchTest static final ArchRule CLIENT_KNOWS_THE_PROTOCOL = only(CLIENT, PROTOCOL);
 
-  @ArchTest
-  static final ArchRule SPRING_KNOWS_THE_CLIENT = only(SPRING, CLIENT, "io.herald.protocol.retry");
+  @ArchTest static final ArchRule SPRING_KNOWS_THE_CLIENT = only(SPRING, CLIENT);
 
   @ArchTest static final ArchRule FLUME_KNOWS_THE_CLIENT = only(FLUME, CLIENT);
 
@@ -143,6 +145,7 @@ class ModuleRulesTest {
    * threads.
    */
   private static final String[] PLAIN = {
+    COMMON,
     PROTOCOL,
     "io.herald.broker.delivery..",
     "io.herald.cluster.placement..",
@@ -177,7 +180,7 @@ class ModuleRulesTest {
           .resideInAnyPackage(PLAIN)
           .and(not(belongToAnyOf(LoadBalancer.class)))
           .and()
-          .resideOutsideOfPackage(PROTOCOL)
+          .resideOutsideOfPackages(COMMON, PROTOCOL)
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage("java.util.concurrent..")
@@ -316,10 +319,11 @@ class ModuleRulesTest {
         || target.isAnnotatedWith(annotation);
   }
 
-  /** The first package may depend on no Herald packages other than the listed ones. */
+  /** The first package may depend on no Herald packages other than the listed ones and common. */
   private static ArchRule only(String user, String... used) {
-    String[] allowed = Arrays.copyOf(used, used.length + 1);
+    String[] allowed = Arrays.copyOf(used, used.length + 2);
     allowed[used.length] = user;
+    allowed[used.length + 1] = COMMON;
     return classes()
         .that()
         .resideInAPackage(user)

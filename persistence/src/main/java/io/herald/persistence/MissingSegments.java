@@ -2,7 +2,7 @@ package io.herald.persistence;
 
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.fencing.OwnedEvents;
+import io.herald.persistence.fencing.FencedEvents;
 import io.herald.persistence.journal.StoreCheck;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -69,7 +69,7 @@ public final class MissingSegments implements StoreCheck.Contents {
       return ((CursorState) state).apply(event);
     } else if (read instanceof ManifestState || read instanceof CursorState) {
       return read;
-    } else if (read == OwnedEvents.NoOpEvent.INSTANCE) {
+    } else if (read == FencedEvents.NoOpEvent.INSTANCE) {
       return state;
     }
     throw new IllegalStateException("unexpected " + read.getClass() + " in " + persistenceId);

@@ -5,7 +5,7 @@ import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.fencing.OwnedEvents;
+import io.herald.persistence.fencing.FencedEvents;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -68,7 +68,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
           CursorState.class,
           TimelineAppended.class,
           Timeline.class,
-          OwnedEvents.NoOpEvent.class);
+          FencedEvents.NoOpEvent.class);
 
   private static final Map<Class<?>, Codec<?>> COMPACT =
       Map.of(
@@ -285,7 +285,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
         try {
           return make(values);
-        } catch (IllegalArgumentException refused) {
+        } catch (IllegalArgumentException rejected) {
           return null;
         }
       }

@@ -9,7 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.protocol.text.UntrustedJson;
+import io.herald.common.text.UntrustedJson;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.io.IOException;

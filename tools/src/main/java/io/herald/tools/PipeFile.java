@@ -1,7 +1,7 @@
 package io.herald.tools;
 
 import akka.actor.ActorSystem;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Output.Reopening;
 import io.herald.tools.pipe.Pipe;

@@ -3,7 +3,7 @@ package io.herald.tools;
 import akka.actor.ActorSystem;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.herald.protocol.text.Terminal;
+import io.herald.common.text.Terminal;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Output;
@@ -212,8 +212,8 @@ final class PipeRun implements AutoCloseable {
       if (now.skipped() > 0) {
         line += ", %,d skipped".formatted(now.skipped());
       }
-      if (now.refused() > 0) {
-        line += ", %,d retries".formatted(now.refused());
+      if (now.failedAttempts() > 0) {
+        line += ", %,d retries".formatted(now.failedAttempts());
       }
       if (now.rejected() > 0) {
         line += ", %,d rejected".formatted(now.rejected());
@@ -251,7 +251,9 @@ final class PipeRun implements AutoCloseable {
           "Messages not copied to a site that they had already passed through.",
           Pipe.Stats::skipped);
       count(
-          "retries", "Failed attempts to store a message, which are retried.", Pipe.Stats::refused);
+          "retries",
+          "Failed attempts to store a message, which are retried.",
+          Pipe.Stats::failedAttempts);
       count(
           "rejected",
           "Messages rejected permanently, which are not retried.",

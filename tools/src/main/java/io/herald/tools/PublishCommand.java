@@ -152,12 +152,12 @@ final class PublishCommand extends Tool {
     }
     published++;
     for (Producer producer : producers) {
-      producer.send(message).whenComplete((done, refusal) -> onAnswer(refusal));
+      producer.send(message).whenComplete((done, rejection) -> onAnswer(rejection));
     }
   }
 
-  private void onAnswer(Throwable refusal) {
-    if (refusal != null && failure.compareAndSet(null, refusal)) {
+  private void onAnswer(Throwable rejection) {
+    if (rejection != null && failure.compareAndSet(null, rejection)) {
       signals.requestStop();
     }
   }

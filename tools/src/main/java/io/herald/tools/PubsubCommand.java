@@ -24,8 +24,8 @@ import akka.util.ByteString;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.akka.NsqStreams;
-import io.herald.protocol.net.KeepAlive;
-import io.herald.protocol.text.GoDuration;
+import io.herald.common.net.KeepAlive;
+import io.herald.common.text.GoDuration;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.source.BrokerOptions;
@@ -147,11 +147,11 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
       case "/sub" -> subscribe(request);
       case "/stats" -> HttpResponse.create().withEntity(stats());
       case "/ping" -> HttpResponse.create().withEntity("OK");
-      default -> refused(StatusCodes.NOT_FOUND.intValue(), "NOT_FOUND");
+      default -> rejected(StatusCodes.NOT_FOUND.intValue(), "NOT_FOUND");
     };
   }
 
-  private static HttpResponse refused(int status, String reason) {
+  private static HttpResponse rejected(int status, String reason) {
     return HttpResponse.create().withStatus(status).withEntity(reason + "\n");
   }
 
@@ -171,7 +171,7 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
     Optional<String> topic = query.get("topic");
     Optional<String> channel = query.get("channel");
     if (topic.isEmpty() || channel.isEmpty()) {
-      return refused(
+      return rejected(
           StatusCodes.BAD_REQUEST.intValue(),
           topic.isEmpty() ? "MISSING_ARG_TOPIC" : "MISSING_ARG_CHANNEL");
     }
@@ -179,7 +179,7 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
     try {
       consumer = from.consumer(topic.get(), channel.get(), settings);
     } catch (IllegalArgumentException e) {
-      return refused(StatusCodes.BAD_REQUEST.intValue(), e.getMessage());
+      return rejected(StatusCodes.BAD_REQUEST.intValue(), e.getMessage());
     }
     String remote =
         request.getAttribute(AttributeKeys.remoteAddress).map(Object::toString).orElse("-");

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
-import io.herald.protocol.http.UrlDialer;
+import io.herald.common.http.UrlDialer;
 import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.io.InputStream;

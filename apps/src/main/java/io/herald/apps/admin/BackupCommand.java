@@ -1,9 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Restore;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;

@@ -1,9 +1,9 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.common.text.Printable;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
-import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
 import java.util.HashMap;
 import java.util.LinkedHashMap;

@@ -82,11 +82,11 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
     for (RecoveryReport.Group group : report.groups()) {
       print(outcome(group));
       group.topics().forEach(topic -> out.println("  " + topic));
-      if (group.holdsMessages()) {
+      if (group.hasMessages()) {
         group.replicas().forEach(replica -> print(describe(replica)));
       }
     }
-    if (report.groups().stream().anyMatch(RecoveryReport.Group::holdsMessages)) {
+    if (report.groups().stream().anyMatch(RecoveryReport.Group::hasMessages)) {
       print("Topics that were created just before the failure may be lost without being listed.");
     }
     out.println();
@@ -98,7 +98,7 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
     String restart =
         "Raft group %d %s on %s"
             .formatted(group.number(), executes ? "restarts" : "would restart", group.address());
-    if (!group.holdsMessages()) {
+    if (!group.hasMessages()) {
       return restart + ". It holds no messages.";
     }
     String loss =

@@ -106,7 +106,7 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
     return new GroupRow(
         group.number(),
         group.problem().isPresent() ? "NO QUORUM" : group.leader().map(cluster::nameOf).orElse(""),
-        group.holdsMessages() ? Human.size(group.bytes()) : "metadata",
+        group.hasMessages() ? Human.size(group.bytes()) : "metadata",
         group
             .leader()
             .flatMap(leader -> cluster.replica(leader, group.number()))

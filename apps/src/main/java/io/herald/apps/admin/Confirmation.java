@@ -1,7 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.broker.request.DiscardPolicy;
-import io.herald.protocol.text.Terminal;
+import io.herald.common.text.Terminal;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Model.CommandSpec;
@@ -100,11 +100,11 @@ public final class Confirmation {
     if (!given) {
       try {
         return sender.send(target);
-      } catch (NodeException refusal) {
-        if (!refusal.needsConfirmation()) {
-          throw refusal;
+      } catch (NodeException rejection) {
+        if (!rejection.needsConfirmation()) {
+          throw rejection;
         }
-        demand(spec, false, action, subject, refusal.getMessage().replaceFirst(";.*", ""));
+        demand(spec, false, action, subject, rejection.getMessage().replaceFirst(";.*", ""));
       }
     }
     return sender.send(target.with("confirm", true));

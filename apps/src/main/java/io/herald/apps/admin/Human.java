@@ -1,6 +1,6 @@
 package io.herald.apps.admin;
 
-import io.herald.protocol.text.GoDuration;
+import io.herald.common.text.GoDuration;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;

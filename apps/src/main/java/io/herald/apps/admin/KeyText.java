@@ -2,12 +2,12 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.stats.Count;
+import io.herald.common.text.Printable;
 import io.herald.config.OrderBy;
 import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.Unblocked;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.Printable;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -3,8 +3,8 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.TlsFiles;
+import io.herald.common.http.UrlDialer;
 import io.herald.http.response.HeraldJson;
-import io.herald.protocol.http.UrlDialer;
 import io.herald.protocol.message.MessageId;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.ServerOptions.Server;
@@ -246,13 +246,13 @@ final class NodeClient {
       throw new NodeException(notHerald());
     }
     if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
-      NodeException refusal =
+      NodeException rejection =
           Rejection.of(node(), target, status, answer(request.getErrorStream()))
               .retryAfter(request.getHeaderFieldLong("Retry-After", 0));
       String stored = request.getHeaderField("Herald-Published"); // messages stored anyway
       throw stored == null
-          ? refusal
-          : new NodeException(refusal.getMessage() + " (it stored " + stored + " of this batch)");
+          ? rejection
+          : new NodeException(rejection.getMessage() + " (it stored " + stored + " of this batch)");
     }
     return request;
   }

@@ -1,7 +1,7 @@
 package io.herald.apps.admin;
 
+import io.herald.common.text.Printable;
 import io.herald.http.response.HeraldJson;
-import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -2,7 +2,7 @@ package io.herald.apps.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.protocol.text.TimeText;
+import io.herald.common.text.TimeText;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.time.ZoneId;

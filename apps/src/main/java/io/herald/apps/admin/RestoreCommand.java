@@ -56,8 +56,8 @@ public final class RestoreCommand implements Callable<Integer> {
           BackupCommand.progress("restored", err, System::nanoTime));
     } catch (IOException failure) {
       throw new NodeException("nothing was restored: " + FileErrors.describe(failure), failure);
-    } catch (IllegalStateException | UncheckedIOException refusal) { // the directory is unusable
-      throw new NodeException(refusal.getMessage(), refusal);
+    } catch (IllegalStateException | UncheckedIOException rejection) { // the directory is unusable
+      throw new NodeException(rejection.getMessage(), rejection);
     }
     err.println(dataPath + " is complete");
     return archive.check(manifests(), err) ? 0 : 1;

@@ -2,9 +2,9 @@ package io.herald.apps.admin;
 
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.request.PartitionResults.Row;
+import io.herald.common.text.TimeText;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.Found;
-import io.herald.protocol.text.TimeText;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;

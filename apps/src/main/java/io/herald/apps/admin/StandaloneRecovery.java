@@ -6,6 +6,7 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.shard.RecoveredStore;
+import io.herald.common.file.FileStatus;
 import io.herald.config.DataSettings;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -13,7 +14,6 @@ import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.Json;
-import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -72,8 +72,8 @@ public final class StandaloneRecovery {
       }
       printSummary(outcome, copies);
       printSettings();
-    } catch (IllegalStateException refusal) {
-      throw new NodeException(refusal.getMessage());
+    } catch (IllegalStateException rejection) {
+      throw new NodeException(rejection.getMessage());
     } catch (IOException failure) {
       throw new NodeException(FileErrors.describe(failure), failure);
     }

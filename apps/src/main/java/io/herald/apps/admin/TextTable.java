@@ -2,8 +2,8 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.herald.broker.inspect.DescribePartition.Age;
+import io.herald.common.text.Printable;
 import io.herald.http.response.MessageResponse;
-import io.herald.protocol.text.Printable;
 import java.lang.reflect.RecordComponent;
 import java.time.Duration;
 import java.time.Instant;

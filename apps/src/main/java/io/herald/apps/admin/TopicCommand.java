@@ -177,8 +177,8 @@ public final class TopicCommand extends CommandGroup {
     NodeResponses responses;
     try {
       responses = node.change(subject.at("/topic/apply"), body);
-    } catch (NodeException refusal) {
-      throw new NodeException(subject + ": " + refusal.getMessage(), refusal);
+    } catch (NodeException rejection) {
+      throw new NodeException(subject + ": " + rejection.getMessage(), rejection);
     }
     node.print(
         out,

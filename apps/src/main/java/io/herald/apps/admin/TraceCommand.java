@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.node.TextNode;
+import io.herald.common.text.Printable;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
 import io.herald.http.response.MessageResponse.MessageState;
@@ -10,7 +11,6 @@ import io.herald.http.response.MessageResponse.TracedDeadLetter;
 import io.herald.http.response.ResponseBodies.Trace;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.ChannelName;
-import io.herald.protocol.text.Printable;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -103,8 +103,8 @@ public final class VerifyCommand implements Callable<Integer> {
         return verifyReplicas();
       }
       return dataPath == null ? verifyCounts() : verifyStore();
-    } catch (NodeException | DataDirectoryException refusal) {
-      err.println("herald: " + refusal.getMessage());
+    } catch (NodeException | DataDirectoryException rejection) {
+      err.println("herald: " + rejection.getMessage());
       return NOT_ASKED;
     } catch (IOException unreadable) {
       err.println(
@@ -273,7 +273,7 @@ public final class VerifyCommand implements Callable<Integer> {
   }
 
   private int verifyReplicas() throws NodeException {
-    refuseTopic("--replicas");
+    rejectTopic("--replicas");
     RequestTarget target = RequestTarget.of("/verify/replicas");
     NodeResponses responses = node.ask(target.with("start", "true"));
     while (!responses.read(ReplicaReport.class).stream().allMatch(ReplicaReport::isComplete)) {
@@ -323,14 +323,14 @@ public final class VerifyCommand implements Callable<Integer> {
     return lines;
   }
 
-  private void refuseTopic(String option) {
+  private void rejectTopic(String option) {
     if (topic != null) {
       throw new ParameterException(spec.commandLine(), option + " checks all topics; omit TOPIC");
     }
   }
 
   private int verifyStore() throws IOException, NodeException {
-    refuseTopic("--data-path");
+    rejectTopic("--data-path");
     StoreReport report = new StoreReport(out, node.isJson());
     var manifests = new MissingSegments();
     report.end(StoreCheck.run(dataPath, report::damaged, manifests));

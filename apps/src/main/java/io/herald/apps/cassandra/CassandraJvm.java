@@ -1,6 +1,6 @@
 package io.herald.apps.cassandra;
 
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

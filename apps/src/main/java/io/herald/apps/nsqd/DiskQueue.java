@@ -2,7 +2,7 @@ package io.herald.apps.nsqd;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.DataInputStream;

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.apps.nsqd.DiskQueue.Mark;
 import io.herald.apps.nsqd.NsqdFiles.Queue;
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -16,6 +16,9 @@ import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.common.file.FileStatus;
+import io.herald.common.retry.Backoff;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.LoadedSettings;
 import io.herald.config.SettingOrigin;
 import io.herald.config.Settings;
@@ -23,7 +26,6 @@ import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.topic.PartitionOffset;
-import io.herald.protocol.file.FileStatus;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
@@ -31,8 +33,6 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.Backoff;
-import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -268,9 +268,9 @@ public final class NsqdImport {
   private void createAtOldest(TopicName topic, ChannelName channel) {
     try {
       change(topic, new CreateChannel(channel, List.of(new PartitionOffset(0, 0))));
-    } catch (BrokerException refusal) {
-      if (refusal.reason() != BrokerException.Reason.CHANNEL_EXISTS) {
-        throw refusal;
+    } catch (BrokerException rejection) {
+      if (rejection.reason() != BrokerException.Reason.CHANNEL_EXISTS) {
+        throw rejection;
       }
     }
   }
@@ -381,25 +381,25 @@ public final class NsqdImport {
         CompletableFuture.anyOf(ended, reply).join();
         return reply.join();
       } catch (CompletionException failure) {
-        if (!(BrokerException.unwrap(failure) instanceof BrokerException refusal)) {
+        if (!(BrokerException.unwrap(failure) instanceof BrokerException rejection)) {
           throw failure.getCause() instanceof RuntimeException cause ? cause : failure;
         }
         if (!isShared()
-            || !isTemporary(refusal)
+            || !isTemporary(rejection)
             || System.nanoTime() - begun > RETRY_LIMIT.toNanos()) {
           throw new BrokerException(
-              refusal.reason(), "topic " + topic + ": " + refusal.getMessage());
+              rejection.reason(), "topic " + topic + ": " + rejection.getMessage());
         }
         if (progressLines.suffix(System.nanoTime()) != null) {
-          LOG.warn("topic {}: retrying the import from nsqd: {}", topic, refusal.getMessage());
+          LOG.warn("topic {}: retrying the import from nsqd: {}", topic, rejection.getMessage());
         }
         LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
       }
     }
   }
 
-  private static boolean isTemporary(BrokerException refusal) {
-    return switch (refusal.reason()) {
+  private static boolean isTemporary(BrokerException rejection) {
+    return switch (rejection.reason()) {
       case NOT_STORED, NOT_AVAILABLE, OUTCOME_UNKNOWN -> true;
       default -> false;
     };

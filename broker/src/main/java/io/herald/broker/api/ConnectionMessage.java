@@ -55,13 +55,13 @@ public sealed interface ConnectionMessage {
     /** The append was not acknowledged. */
     sealed interface Failed extends AppendReply {
       /** The protocol-independent error for the publisher. */
-      BrokerException refusal();
+      BrokerException rejection();
     }
 
     /** The messages are not stored, so it is safe to publish them again. */
     record Rejected(long token, String reason) implements Failed {
       @Override
-      public BrokerException refusal() {
+      public BrokerException rejection() {
         return BrokerException.notStored(reason);
       }
     }
@@ -69,7 +69,7 @@ public sealed interface ConnectionMessage {
     /** It is unknown whether the messages are stored. */
     record Unconfirmed(long token, String reason) implements Failed {
       @Override
-      public BrokerException refusal() {
+      public BrokerException rejection() {
         return BrokerException.unknown(reason);
       }
     }
@@ -192,7 +192,7 @@ public sealed interface ConnectionMessage {
   }
 
   /** The command that the connection is waiting for has failed on this node. */
-  record Refused(BrokerException reason) implements Message {}
+  record CommandFailed(BrokerException reason) implements Message {}
 
   /** The result of an auth query; empty if no server returned a valid response. */
   record AuthAnswered(Optional<AuthGrant> grant) implements Message {}

@@ -28,7 +28,7 @@ public final class DeliveryMemory {
    */
   private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-  private static volatile long refusedNanos = NodeClock.monotonicNanos() - RECENT_NANOS;
+  private static volatile long rejectedNanos = NodeClock.monotonicNanos() - RECENT_NANOS;
 
   private final HeapBudget budget;
 
@@ -52,7 +52,7 @@ public final class DeliveryMemory {
 
   /** Whether messages have recently had to wait for memory. */
   public boolean isWanted() {
-    return isLow() && NodeClock.monotonicNanos() - refusedNanos < RECENT_NANOS;
+    return isLow() && NodeClock.monotonicNanos() - rejectedNanos < RECENT_NANOS;
   }
 
   /** How many messages of this size a channel may deliver in one batch; may be 0. */
@@ -61,7 +61,7 @@ public final class DeliveryMemory {
       return Integer.MAX_VALUE;
     }
     if (messageBytes > HeapBudget.BLOCK_BYTES || !budget.fits(0)) {
-      refusedNanos = NodeClock.monotonicNanos();
+      rejectedNanos = NodeClock.monotonicNanos();
       budget.reportShortage();
       return 0;
     }

@@ -1,7 +1,7 @@
 package io.herald.broker.api;
 
 import com.google.re2j.Pattern;
-import io.herald.protocol.text.RegexSet;
+import io.herald.common.text.RegexSet;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;

@@ -8,7 +8,7 @@ import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -103,7 +103,7 @@ public final class PartitionProtocol {
     }
 
     /** Replies that the append was not stored. */
-    public void refuse(String reason) {
+    public void reject(String reason) {
       replyTo.tell(new AppendReply.Rejected(token, reason));
     }
 
@@ -127,7 +127,7 @@ public final class PartitionProtocol {
    * Identifies the partition, and its leader epoch, that forwards an append to the overflow
    * partition.
    *
-   * @param epoch see {@link Ownership#epoch}
+   * @param epoch see {@link LeaderEpoch#epoch}
    */
   public record Forwarder(int partition, long epoch) {
     public static final Forwarder NONE = new Forwarder(-1, 0);

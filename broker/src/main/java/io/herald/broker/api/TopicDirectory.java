@@ -31,7 +31,7 @@ public final class TopicDirectory {
   private volatile Function<TopicOrPartition, Optional<String>> unavailable =
       key -> Optional.empty();
   private volatile boolean isDraining;
-  private volatile String refusal; // null while clients may publish
+  private volatile String rejection; // null while clients may publish
 
   /**
    * A topic that accepts publishes.
@@ -181,13 +181,13 @@ public final class TopicDirectory {
   }
 
   /** Why partitions on this node reject publishes from clients; null if they accept them. */
-  public String refusal() {
-    return refusal;
+  public String rejection() {
+    return rejection;
   }
 
   /** Makes partitions on this node reject publishes from clients with this reason. */
-  public void refusePublishes(String reason) {
-    refusal = reason;
+  public void rejectPublishes(String reason) {
+    rejection = reason;
   }
 
   /**

@@ -33,8 +33,8 @@ public final class TopicProtocol {
       this(request, replyTo, Optional.empty());
     }
 
-    public void refuse(BrokerException reason) {
-      replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
+    public void reject(BrokerException reason) {
+      replyTo.tell(new PartitionReply.Rejected(PartitionReply.TOPIC, reason));
     }
   }
 
@@ -159,7 +159,7 @@ public final class TopicProtocol {
       implements Notice {}
 
   /** The topic is temporarily unavailable. */
-  public record Refused(String reason) implements Notice {}
+  public record Rejected(String reason) implements Notice {}
 
   /** The topic does not exist, and there is not enough memory or disk space to create it. */
   public record NotCreated(String reason) implements Notice {}

@@ -158,7 +158,7 @@ public final class TopicsProtocol {
   public record Unavailable(boolean isDetached) implements Report {}
 
   /** The topic could not be opened, and the gateway keeps trying. */
-  public record OpenRefused(String reason) implements Report {}
+  public record OpenRejected(String reason) implements Report {}
 
   /** There is not enough memory or disk space for a new topic. The gateway has stopped. */
   public record NotCreated(String reason) implements Report {}

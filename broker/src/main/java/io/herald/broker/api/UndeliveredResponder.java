@@ -58,7 +58,7 @@ public final class UndeliveredResponder {
 
   /** Replies to a request that no actor has seen, and that therefore had no effect. */
   public static void reject(Object message, String reason) {
-    refuse(message, new BrokerException(Reason.NOT_AVAILABLE, reason));
+    fail(message, new BrokerException(Reason.NOT_AVAILABLE, reason));
   }
 
   /**
@@ -83,7 +83,7 @@ public final class UndeliveredResponder {
     } else if (message instanceof PartitionProtocol.Appends batch) {
       batch.appends().forEach(append -> append.failWithUnknownOutcome(reason));
     } else {
-      refuse(
+      fail(
           message,
           isQuery
               ? new BrokerException(Reason.NOT_AVAILABLE, reason)
@@ -99,23 +99,23 @@ public final class UndeliveredResponder {
     return asked instanceof TopicRequest request && !request.isChange();
   }
 
-  private static void refuse(Object message, BrokerException reason) {
+  private static void fail(Object message, BrokerException reason) {
     if (message instanceof TopicProtocol.Ask asked) {
-      asked.refuse(reason);
+      asked.reject(reason);
     } else if (message instanceof PartitionProtocol.Ask ask) {
-      ask.replyTo().tell(new PartitionReply.Refused(PartitionReply.TOPIC, reason));
+      ask.replyTo().tell(new PartitionReply.Rejected(PartitionReply.TOPIC, reason));
     } else if (message instanceof ChannelProtocol.Ask ask) {
-      ask.replyTo().refuse(reason);
+      ask.replyTo().reject(reason);
     } else if (message instanceof PartitionProtocol.Subscribe subscribe) {
-      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
+      subscribe.consumer().connection().tell(rejection(subscribe.partition()));
     } else if (message instanceof TopicProtocol.Subscribe subscribe) {
-      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
+      subscribe.consumer().connection().tell(rejection(subscribe.partition()));
     } else if (message instanceof ChannelProtocol.Subscribe subscribe) {
-      subscribe.consumer().connection().tell(refusal(subscribe.partition()));
+      subscribe.consumer().connection().tell(rejection(subscribe.partition()));
     }
   }
 
-  private static SubscribeFailed refusal(int partition) {
+  private static SubscribeFailed rejection(int partition) {
     return new SubscribeFailed(partition, "to deleted topic/channel");
   }
 }

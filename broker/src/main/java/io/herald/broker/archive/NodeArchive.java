@@ -13,6 +13,7 @@ import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive;
@@ -25,7 +26,6 @@ import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.replicated.status.PeerArchives;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.LinkedHashSet;
@@ -451,7 +451,7 @@ public final class NodeArchive {
    * The error with which a read should fail immediately because earlier reads are hanging; null if
    * the read may proceed.
    */
-  public ArchiveException readRefusal() {
+  public ArchiveException readRejection() {
     Probe waiting = probe.get();
     boolean isHanging =
         waiting != null && NodeClock.monotonicNanos() - waiting.startNanos() > HANGING_NANOS;

@@ -5,7 +5,7 @@ import static java.util.stream.Collectors.mapping;
 import static java.util.stream.Collectors.toSet;
 
 import akka.Done;
-import io.herald.persistence.fencing.OwnedEvents;
+import io.herald.persistence.fencing.FencedEvents;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.PersistenceIdPurge;
 import io.herald.persistence.partition.PartitionId;
@@ -43,7 +43,7 @@ public final class Tombstones {
     String tombstone = id.tombstonePersistenceId();
     return purge
         .purge(tombstone)
-        .thenCompose(done -> writer.write(tombstone, 1, OwnedEvents.NoOpEvent.INSTANCE));
+        .thenCompose(done -> writer.write(tombstone, 1, FencedEvents.NoOpEvent.INSTANCE));
   }
 
   /** The incarnations of each topic that have a tombstone among these persistence IDs. */

@@ -8,7 +8,7 @@ import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.auth.AuthServers.AuthFailure;
 import io.herald.broker.auth.Caller.Permission;
-import io.herald.protocol.text.RegexSet;
+import io.herald.common.text.RegexSet;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -7,12 +7,12 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.tls.ClientTls;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.http.BoundedBody;
+import io.herald.common.http.HttpDialer;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.retry.LogLimit;
+import io.herald.common.text.Printable;
 import io.herald.config.AuthSettings;
-import io.herald.protocol.http.BoundedBody;
-import io.herald.protocol.http.HttpDialer;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.retry.LogLimit;
-import io.herald.protocol.text.Printable;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URLEncoder;
@@ -182,7 +182,7 @@ public final class AuthServers implements AutoCloseable {
     try {
       HttpRequest request = server.request(settings.authHttpRequestMethod(), query);
       return HttpDialer.send(http, request, AuthServers::body);
-    } catch (IllegalArgumentException refused) {
+    } catch (IllegalArgumentException rejected) {
       throw new AuthFailure("the HTTP client rejected the URL"); // the cause may contain the URL
     }
   }

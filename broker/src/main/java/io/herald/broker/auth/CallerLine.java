@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.joining;
 
 import com.google.re2j.PatternSyntaxException;
 import io.herald.broker.auth.Caller.Permission;
-import io.herald.protocol.text.RegexSet;
+import io.herald.common.text.RegexSet;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -12,9 +12,9 @@ import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.stats.DiskStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -366,7 +366,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     Optional<Level> disk = nextDisk();
     Step next = candidates.isEmpty() ? null : candidates.element().space().step();
     boolean mayHelp =
-        isSealing || waiting.values().stream().anyMatch(key -> reserve.refusal(key) == null);
+        isSealing || waiting.values().stream().anyMatch(key -> reserve.rejection(key) == null);
     if (hasFreed || reserve.low().isEmpty()) {
       fruitlessRounds = 0;
       look();
@@ -468,16 +468,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     }
   }
 
-  private void decide(boolean isFull, boolean refuses) {
+  private void decide(boolean isFull, boolean rejects) {
     boolean wasFull = reserve.trouble() != null;
-    Set<String> before = reserve.refusals().keySet();
-    reserve.set(isFull, refuses); // also refreshes the free space in the error texts
-    if (isFull == wasFull && reserve.refusals().keySet().equals(before)) {
+    Set<String> before = reserve.rejections().keySet();
+    reserve.set(isFull, rejects); // also refreshes the free space in the error texts
+    if (isFull == wasFull && reserve.rejections().keySet().equals(before)) {
       return;
     }
     Logger log = getContext().getLog();
-    if (!reserve.refusals().isEmpty()) {
-      reserve.refusals().values().forEach(reason -> log.error("rejecting publishes: {}", reason));
+    if (!reserve.rejections().isEmpty()) {
+      reserve.rejections().values().forEach(reason -> log.error("rejecting publishes: {}", reason));
     } else if (isFull) {
       log.error("this node's topics are failing over to other nodes because {}", reserve.trouble());
     } else {

@@ -69,7 +69,7 @@ public final class DiskReserve {
   private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // last low, by node
   private volatile boolean delaysWrites;
   private volatile String trouble;
-  private volatile Map<String, String> refusals = Map.of(); // errors by node, local node first
+  private volatile Map<String, String> rejections = Map.of(); // errors by node, local node first
 
   /**
    * Creates the reserve for a disk.
@@ -160,8 +160,8 @@ public final class DiskReserve {
    * Why a topic or partition rejects publishes because of one of its disks; null if it accepts
    * them.
    */
-  public String refusal(TopicOrPartition key) {
-    Map<String, String> all = refusals;
+  public String rejection(TopicOrPartition key) {
+    Map<String, String> all = rejections;
     return all.isEmpty()
         ? null
         : all.keySet().stream()
@@ -172,8 +172,8 @@ public final class DiskReserve {
   }
 
   /** The errors for publishers, by the {@link Level#node} of each full disk. */
-  public Map<String, String> refusals() {
-    return refusals;
+  public Map<String, String> rejections() {
+    return rejections;
   }
 
   public Room roomFor(TopicOrPartition key, long bytes) {
@@ -321,15 +321,15 @@ public final class DiskReserve {
    * Records the result of {@link DiskKeeper}'s check.
    *
    * @param isFull whether this node's disk is full
-   * @param refuses whether publishes are rejected for that reason
+   * @param rejects whether publishes are rejected for that reason
    */
-  void set(boolean isFull, boolean refuses) {
+  void set(boolean isFull, boolean rejects) {
     trouble = isFull ? explanation(own()) : null;
     Map<String, String> reasons = new TreeMap<>();
     exhausted()
-        .filter(each -> refuses || !each.node().isEmpty())
+        .filter(each -> rejects || !each.node().isEmpty())
         .forEach(each -> reasons.put(each.node(), explanation(each)));
-    refusals = reasons;
+    rejections = reasons;
   }
 
   /** The error for publishers, which also tells operators what they can do. */

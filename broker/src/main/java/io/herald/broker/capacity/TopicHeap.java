@@ -6,12 +6,12 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.ByteSize;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -130,12 +130,12 @@ public final class TopicHeap {
    * @param channels for each channel, the number of partitions to which it is being added
    * @return the error for the client, with advice for the operator; null if there was enough heap
    */
-  public String refusal(TopicName topic, long partitions, Map<ChannelName, Long> channels) {
+  public String rejection(TopicName topic, long partitions, Map<ChannelName, Long> channels) {
     long now = NodeClock.monotonicNanos();
     if ((partitions == 0 && channels.isEmpty()) || take(topic, partitions, channels, now)) {
       return null;
     }
-    String refusal =
+    String rejection =
         ("this node cannot create more topics or channels: they would exceed their"
                 + " memory budget of %s; delete some, or restart the node with a larger"
                 + " HERALD_HEAP")
@@ -150,12 +150,12 @@ public final class TopicHeap {
       LOG.warn(
           "rejected a client of topic {}: {}; {}{}{}",
           topic,
-          refusal,
+          rejection,
           budget.describe(),
           lent,
           ending);
     }
-    return refusal;
+    return rejection;
   }
 
   /**

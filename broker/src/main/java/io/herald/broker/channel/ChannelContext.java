@@ -11,7 +11,7 @@ import io.herald.broker.history.ReadReply;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.Discards;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
 import java.time.Duration;
@@ -25,7 +25,7 @@ import org.slf4j.Logger;
  * The context shared by all components of a {@link Channel}. The components and their callbacks run
  * in the channel's actor.
  *
- * @param ownership this node's leadership of the partition; writes are valid only while it lasts
+ * @param leaderEpoch this node's leadership of the partition; writes are valid only while it lasts
  * @param history reads messages that are no longer in the partition's cache
  * @param pending the number of asynchronous callbacks that have yet to run
  */
@@ -34,7 +34,7 @@ record ChannelContext(
     TimerScheduler<ChannelProtocol.Command> timers,
     ChannelServices shared,
     ChannelSpec spec,
-    Ownership ownership,
+    LeaderEpoch leaderEpoch,
     ActorRef<PartitionProtocol.Command> partition,
     HistoryReader history,
     WorkSlice work,

@@ -12,7 +12,7 @@ import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.request.StoredCursor;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
@@ -61,7 +61,7 @@ final class ChannelCursor {
    */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  static final String NOT_OWNER = "this node may no longer own the partition; try again";
+  static final String NOT_LEADER = "this node may no longer own the partition; try again";
 
   private final ActorContext<ChannelProtocol.Command> context;
   private final TimerScheduler<ChannelProtocol.Command> timers;
@@ -70,7 +70,7 @@ final class ChannelCursor {
   private final Duration interval; // minimum time between flushes
   private final CursorOpened start; // initial position if no cursor is stored
   private final AtomicLong progress; // the persisted ack floor
-  private final Ownership ownership;
+  private final LeaderEpoch leaderEpoch;
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
   private CursorState opened;
@@ -90,7 +90,7 @@ final class ChannelCursor {
       Duration interval,
       CursorOpened start,
       AtomicLong progress,
-      Ownership ownership) {
+      LeaderEpoch leaderEpoch) {
     this.context = context;
     this.timers = timers;
     this.persistenceId = persistenceId;
@@ -98,7 +98,7 @@ final class ChannelCursor {
     this.interval = interval;
     this.start = start;
     this.progress = progress;
-    this.ownership = ownership;
+    this.leaderEpoch = leaderEpoch;
   }
 
   /** Loads the stored cursor; {@code logTail} is the end of the log. */
@@ -117,7 +117,7 @@ final class ChannelCursor {
                     persistenceId, plugins, unstored, CursorState::apply, SNAPSHOTS, replies),
                 "cursor",
                 DispatcherSelector.sameAsParent()),
-            ownership);
+            leaderEpoch);
   }
 
   /**
@@ -169,7 +169,7 @@ final class ChannelCursor {
    * backlog forms, because the disk might be too full by the time consumers start to drain it.
    */
   void prepareForBacklog() {
-    if (unstored != null && kept != null && ownership.isValid()) {
+    if (unstored != null && kept != null && leaderEpoch.isValid()) {
       append(start, () -> {}, () -> {});
     }
   }
@@ -200,7 +200,7 @@ final class ChannelCursor {
 
   private void write(ChannelLedger ledger) {
     boolean isBusy = isFlushing || isSeeking;
-    CursorAdvanced delta = isBusy || !ownership.isValid() ? null : ledger.delta();
+    CursorAdvanced delta = isBusy || !leaderEpoch.isValid() ? null : ledger.delta();
     if (delta == null) {
       answerDrainers();
     } else if (kept == null) {
@@ -267,7 +267,7 @@ final class ChannelCursor {
    * Makes all flushes so far as durable as a publish. Without this call, they are fsynced later.
    */
   void sync(Runnable onSynced, Runnable onFailed) {
-    if (kept == null || !ownership.isValid()) {
+    if (kept == null || !leaderEpoch.isValid()) {
       onSynced.run();
     } else {
       kept.fence(onSynced, onFailed);
@@ -280,14 +280,14 @@ final class ChannelCursor {
    * as finished.
    */
   boolean mayDeliver() {
-    return ownership.epoch() == 0
-        || (ownership.isValid()
+    return leaderEpoch.epoch() == 0
+        || (leaderEpoch.isValid()
             && (unstoredSince == 0 || NodeClock.monotonicNanos() - unstoredSince < LATE_NANOS));
   }
 
   /** Returns the given reply, or an error if this node may have lost the partition. */
   private StatusReply<Done> ifOwned(StatusReply<Done> answer) {
-    return ownership.isValid() ? answer : StatusReply.error(NOT_OWNER);
+    return leaderEpoch.isValid() ? answer : StatusReply.error(NOT_LEADER);
   }
 
   void empty(long upTo, Consumer<StatusReply<Done>> done) {
@@ -336,7 +336,7 @@ final class ChannelCursor {
         new CursorSeeked(seek.offset(), ledger.readOffset(), seek.isRewind()),
         () -> sought(ledger, seek, done),
         () -> {
-          if (ownership.isValid()) {
+          if (leaderEpoch.isValid()) {
             seek(ledger, seek, done);
           } else {
             sought(ledger, seek, done);
@@ -346,7 +346,7 @@ final class ChannelCursor {
 
   private void sought(ChannelLedger ledger, Seek seek, Consumer<StatusReply<Done>> done) {
     isSeeking = false;
-    if (ownership.isValid()) {
+    if (leaderEpoch.isValid()) {
       progress.set(seek.isRewind() ? Math.min(progress.get(), seek.offset()) : seek.offset());
     }
     done.accept(ifOwned(StatusReply.ack()));

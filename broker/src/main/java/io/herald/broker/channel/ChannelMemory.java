@@ -6,7 +6,7 @@ import io.herald.broker.delivery.MemoryPressure;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
@@ -22,7 +22,7 @@ final class ChannelMemory {
 
   private static final LogLimit HELD_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit ORDER_LOG = new LogLimit(Duration.ofMinutes(1));
-  private static final LogLimit REFUSED_LOG = new LogLimit(Duration.ofMinutes(1));
+  private static final LogLimit REJECTED_LOG = new LogLimit(Duration.ofMinutes(1));
 
   /**
    * Allowance for the arrays of a channel that has no waiting messages. Usage below this size is
@@ -172,12 +172,12 @@ final class ChannelMemory {
   }
 
   /** Records that a REQ with a delay was rejected. */
-  void refusedDelay() {
+  void rejectedDelay() {
     String consequence =
         "rejecting REQ with a delay, so these messages are redelivered after their timeout";
     if (pressure != MemoryPressure.NONE) {
-      warn(REFUSED_LOG, consequence);
-    } else if (REFUSED_LOG.allows(NodeClock.monotonicNanos())) {
+      warn(REJECTED_LOG, consequence);
+    } else if (REJECTED_LOG.allows(NodeClock.monotonicNanos())) {
       context
           .log()
           .warn(

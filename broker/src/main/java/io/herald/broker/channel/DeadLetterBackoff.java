@@ -1,7 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.request.BrokerException;
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -61,8 +61,8 @@ final class DeadLetterBackoff {
   }
 
   private static boolean isRejection(Throwable failure) {
-    return BrokerException.unwrap(failure) instanceof BrokerException refusal
-        && switch (refusal.reason()) {
+    return BrokerException.unwrap(failure) instanceof BrokerException rejection
+        && switch (rejection.reason()) {
           case OUTCOME_UNKNOWN, NOT_AVAILABLE, EXITING -> false;
           default -> true;
         };

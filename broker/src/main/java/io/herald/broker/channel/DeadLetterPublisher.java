@@ -75,7 +75,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
 
   /** A request that is answered once none of its messages is a pending dead letter. */
   private record Waiter(
-      List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> refused) {}
+      List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> rejected) {}
 
   DeadLetterPublisher(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
     this.context = context;
@@ -109,10 +109,10 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    * dead-letter queue.
    *
    * @param idCount the number of IDs in the request, all of which stay in memory until then
-   * @param refused runs instead if any of the messages returns to the channel
+   * @param rejected runs instead if any of the messages returns to the channel
    */
-  void await(List<Long> awaited, int idCount, Runnable then, Consumer<BrokerException> refused) {
-    waiters.add(new Waiter(awaited, idCount, then, refused));
+  void await(List<Long> awaited, int idCount, Runnable then, Consumer<BrokerException> rejected) {
+    waiters.add(new Waiter(awaited, idCount, then, rejected));
   }
 
   void answerWaiters() {
@@ -274,9 +274,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    * unknown outcome.
    */
   private static Throwable beforeStoring(Throwable failure) {
-    return BrokerException.unwrap(failure) instanceof BrokerException refusal
-            && refusal.reason() == Reason.OUTCOME_UNKNOWN
-        ? BrokerException.notStored(refusal.getMessage())
+    return BrokerException.unwrap(failure) instanceof BrokerException rejection
+            && rejection.reason() == Reason.OUTCOME_UNKNOWN
+        ? BrokerException.notStored(rejection.getMessage())
         : failure;
   }
 
@@ -349,8 +349,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     String message = "topic %s rejects dead letters, so the messages stay in their channel: %s";
     for (int n = waiters.size() - 1; n >= 0; n--) {
       if (waiters.get(n).offsets().stream().anyMatch(deadLetters::contains)) {
-        var refusal = new BrokerException(Reason.NOT_AVAILABLE, message.formatted(to, why));
-        waiters.remove(n).refused().accept(refusal);
+        var rejection = new BrokerException(Reason.NOT_AVAILABLE, message.formatted(to, why));
+        waiters.remove(n).rejected().accept(rejection);
       }
     }
     ledger.returnDeadLetters();

@@ -781,8 +781,8 @@ final class Delivery {
     }
 
     @Override
-    public void refusedDelay() {
-      memory.refusedDelay();
+    public void rejectedDelay() {
+      memory.rejectedDelay();
     }
   }
 

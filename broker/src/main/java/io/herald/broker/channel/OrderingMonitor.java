@@ -14,10 +14,10 @@ import io.herald.broker.history.ReadReply;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
+import io.herald.common.text.Printable;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.retry.LogLimit;
-import io.herald.protocol.text.Printable;
 import java.time.Duration;
 import java.util.Arrays;
 

@@ -38,7 +38,7 @@ final class Settlements {
     void gaveUp(long offset, Subscriber consumer);
 
     /** A REQ was rejected, because too many messages are deferred. */
-    void refusedDelay();
+    void rejectedDelay();
   }
 
   private final int partition;
@@ -176,7 +176,7 @@ final class Settlements {
         failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
       }
     } else if (ledger.holds(consumer, offset)) {
-      listener.refusedDelay();
+      listener.rejectedDelay();
       failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
     } else {
       notInFlight(consumer, Settlement.REQUEUE, offset, failures);

@@ -103,7 +103,7 @@ final class TimelineRecorder implements MessageObserver {
     kept =
         KeptState.outlivingLease(
             context.actor().spawn(keeper, "timeline", DispatcherSelector.sameAsParent()),
-            context.ownership());
+            context.leaderEpoch());
     count();
     return true;
   }
@@ -204,7 +204,7 @@ final class TimelineRecorder implements MessageObserver {
   }
 
   private void continueDraining() {
-    if (kept != null && !isStoreFailing && context.ownership().isValid()) {
+    if (kept != null && !isStoreFailing && context.leaderEpoch().isValid()) {
       flush();
       if (kept.isWriting() || !pending.isEmpty()) {
         return;
@@ -220,7 +220,7 @@ final class TimelineRecorder implements MessageObserver {
     if (pending.isEmpty()
         || kept.isWriting()
         || kept.state() == null
-        || !context.ownership().isValid()) {
+        || !context.leaderEpoch().isValid()) {
       return;
     }
     List<TimelineEntry> entries = new ArrayList<>();

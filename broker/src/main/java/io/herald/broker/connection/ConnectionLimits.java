@@ -51,13 +51,13 @@ public final class ConnectionLimits {
   public Optional<Reason> enter(InetAddress address) {
     if (openByAddress.merge(address, 1, Integer::sum) > perAddressMax && perAddressMax > 0) {
       forget(address);
-      return refused(address, Reason.ADDRESS_LIMIT, perAddressMax);
+      return rejected(address, Reason.ADDRESS_LIMIT, perAddressMax);
     }
     boolean isFull = open.incrementAndGet() > connectionsMax && connectionsMax > 0;
     if (isFull && !makesRoom.getAsBoolean()) {
       open.decrementAndGet();
       forget(address);
-      return refused(address, Reason.CONNECTION_LIMIT, connectionsMax);
+      return rejected(address, Reason.CONNECTION_LIMIT, connectionsMax);
     }
     counters.opened();
     return Optional.empty();
@@ -74,7 +74,7 @@ public final class ConnectionLimits {
     openByAddress.computeIfPresent(address, (any, count) -> count == 1 ? null : count - 1);
   }
 
-  private Optional<Reason> refused(InetAddress address, Reason reason, int limit) {
+  private Optional<Reason> rejected(InetAddress address, Reason reason, int limit) {
 
     String which = reason == Reason.CONNECTION_LIMIT ? "are open" : "from this address are open";
     counters

@@ -10,12 +10,12 @@ import io.herald.broker.api.ConnectionMessage.AuthAnswered;
 import io.herald.broker.api.ConnectionMessage.CallersReloaded;
 import io.herald.broker.api.ConnectionMessage.ChannelMessage;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.api.ConnectionMessage.CommandFailed;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.ConnectionMessage.Failure;
 import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
-import io.herald.broker.api.ConnectionMessage.Refused;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.api.ConnectionMessage.TopicExpanded;
@@ -286,7 +286,7 @@ final class ConnectionSession {
       isOtherProtocol |= array[at++] != MAGIC[magicBytes++];
     }
     if (isOtherProtocol && magicBytes == MAGIC.length) {
-      refuse(new ProtocolException(ErrorCode.E_BAD_PROTOCOL, ""));
+      reject(new ProtocolException(ErrorCode.E_BAD_PROTOCOL, ""));
       return;
     }
     decoder.feed(array, at, to);
@@ -328,7 +328,7 @@ final class ConnectionSession {
       close(Closing.AFTER_REPLIES);
       sendReplies();
     } else if (isHolding()) {
-      refuse(reservation.refusal(Cancellation.error().getMessage()));
+      reject(reservation.rejection(Cancellation.error().getMessage()));
     }
   }
 
@@ -349,7 +349,7 @@ final class ConnectionSession {
       subscription.acknowledged(set.partition());
     } else if (message instanceof Subscribed || message instanceof SubscribeFailed) {
       awaitsSubscribed = false;
-    } else if (message instanceof Administered || message instanceof Refused) {
+    } else if (message instanceof Administered || message instanceof CommandFailed) {
       awaitsSubscribed = false;
       administered = null;
     }
@@ -452,7 +452,7 @@ final class ConnectionSession {
       }
     } catch (ProtocolException violation) {
       publishing.send(); // executes the commands before the invalid one
-      refuse(violation);
+      reject(violation);
     }
     if (isHeartbeatStale) { // reset the timer once per chunk, not for every IDENTIFY
       isHeartbeatStale = false;
@@ -515,7 +515,7 @@ final class ConnectionSession {
       long delay = req.isDead() ? Settlement.NEVER : req.delayMillis();
       subscription.settle(Settlement.REQUEUE, req.id(), delay, req.why());
     } else if (command instanceof InvalidReq req) {
-      subscription.refuse(Reason.INVALID, Failure.invalidOption(req.id(), req.problem()));
+      subscription.reject(Reason.INVALID, Failure.invalidOption(req.id(), req.problem()));
     } else if (command instanceof Touch touch) {
       subscription.settle(Settlement.TOUCH, touch.id(), 0, "");
     } else if (command instanceof Sub sub) {
@@ -688,10 +688,10 @@ final class ConnectionSession {
                 (done, failure) -> {
                   if (failure == null) {
                     self.tell(Administered.INSTANCE);
-                  } else if (BrokerException.unwrap(failure) instanceof BrokerException refusal) {
-                    self.tell(new Refused(refusal));
+                  } else if (BrokerException.unwrap(failure) instanceof BrokerException rejection) {
+                    self.tell(new CommandFailed(rejection));
                   } else {
-                    self.tell(new Refused(BrokerException.unknown(failure.toString())));
+                    self.tell(new CommandFailed(BrokerException.unknown(failure.toString())));
                   }
                 });
   }
@@ -707,18 +707,18 @@ final class ConnectionSession {
     }
   }
 
-  private void onRefused(BrokerException refusal) {
+  private void onCommandFailed(BrokerException rejection) {
     boolean isSub = !(administered instanceof ClientCommand.CreateTopic);
     administered = null;
     awaitsSubscribed = false;
     ErrorCode code =
-        switch (refusal.reason()) {
+        switch (rejection.reason()) {
           case PARTITION_NOT_FOUND -> ErrorCode.E_TOPIC_NOT_EXIST;
           case FORBIDDEN -> ErrorCode.E_UNAUTHORIZED;
           case INVALID -> ErrorCode.E_INVALID;
           default -> isSub ? ErrorCode.E_SUB_FAILED : ErrorCode.E_CREATE_TOPIC_FAILED;
         };
-    refuse(new ProtocolException(code, outbound.disclosed(refusal.getMessage())));
+    reject(new ProtocolException(code, outbound.disclosed(rejection.getMessage())));
   }
 
   private void reservePartitions(long partitions) throws ProtocolException {
@@ -732,7 +732,7 @@ final class ConnectionSession {
       return true;
     } catch (ProtocolException shortage) {
       if (closing == Closing.NOT_YET) {
-        refuse(shortage);
+        reject(shortage);
       }
       close(Closing.NOW);
       return false;
@@ -781,7 +781,7 @@ final class ConnectionSession {
       try {
         reservation.tick(decoder.bufferedBytes(), publishing.isFull(clientMemory));
       } catch (ProtocolException late) {
-        refuse(late);
+        reject(late);
       }
     }
     if (publishing.tick()) {
@@ -854,8 +854,8 @@ final class ConnectionSession {
       reauthorize();
     } else if (message == Administered.INSTANCE) {
       onAdministered();
-    } else if (message instanceof Refused refused) {
-      onRefused(refused.reason());
+    } else if (message instanceof CommandFailed failure) {
+      onCommandFailed(failure.reason());
     } else if (message == Disconnect.INSTANCE) {
       if (!isSubscribing() || administered != null || !subscription.startAgain()) {
         isDisconnected = true;
@@ -890,14 +890,14 @@ final class ConnectionSession {
     awaitsSubscribed = false;
     if (isSubscribing()) {
       if (failed.partition() == SubscribeFailed.WHOLE || !subscription.startAgain()) {
-        refuse(
+        reject(
             new ProtocolException(
                 ErrorCode.E_SUB_FAILED, "SUB failed " + outbound.disclosed(failed.reason())));
       }
     } else if (failed.isFinal()) {
       close(Closing.NOW); // the channel was deleted, which disconnects all its consumers
     } else {
-      subscription.refused(failed.partition());
+      subscription.onRejected(failed.partition());
     }
   }
 
@@ -912,7 +912,7 @@ final class ConnectionSession {
         publishing.send(); // an append cannot mix this copied body with bodies from a chunk
       }
     } catch (ProtocolException violation) {
-      refuse(violation);
+      reject(violation);
     }
     execute();
   }
@@ -926,7 +926,7 @@ final class ConnectionSession {
         sendSettlements();
       }
       if (closing == Closing.NOT_YET) {
-        refuse(revoked);
+        reject(revoked);
       }
     }
   }
@@ -944,7 +944,7 @@ final class ConnectionSession {
     }
   }
 
-  private void refuse(ProtocolException violation) {
+  private void reject(ProtocolException violation) {
     if (!violation.isHarmless()) {
       rejected(reasonOf(violation), violation.getMessage());
     }

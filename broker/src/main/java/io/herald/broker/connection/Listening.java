@@ -1,9 +1,9 @@
 package io.herald.broker.connection;
 
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.net.KeepAlive;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.file.FileStatus;
+import io.herald.common.net.KeepAlive;
+import io.herald.common.retry.LogLimit;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
@@ -175,7 +175,7 @@ public final class Listening {
   private static boolean answers(UnixDomainSocketAddress address) {
     try (SocketChannel probe = SocketChannel.open(address)) {
       return probe.isConnected();
-    } catch (IOException refused) {
+    } catch (IOException rejected) {
       return false;
     }
   }

@@ -118,7 +118,7 @@ final class PublishReservation {
     receivedBytes = bufferedBytes;
     creditBytes = Math.max(0, Math.min(CREDIT_BYTES_MAX, creditBytes + gained));
     if (creditBytes == 0 && !isPaused && memory.hasWaiters()) {
-      throw refusal(
+      throw rejection(
           "the body is arriving too slowly while other clients wait for memory;"
               + " nothing is stored");
     }
@@ -126,7 +126,7 @@ final class PublishReservation {
 
   private void require(boolean isAvailable) throws ProtocolException {
     if (!isAvailable) {
-      throw refusal(SHORTAGE);
+      throw rejection(SHORTAGE);
     }
   }
 
@@ -136,7 +136,7 @@ final class PublishReservation {
         publish.kind().failure(), publish.command() + " failed: " + why);
   }
 
-  ProtocolException refusal(String why) {
+  ProtocolException rejection(String why) {
     end(); // stops further ticks, which would reject the publish again
     return new ProtocolException(publish.kind().failure(), publish.command() + " failed: " + why);
   }

@@ -156,9 +156,9 @@ final class Publishing {
       return;
     }
     Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
-    if (verdict.kind() == Verdict.Kind.REFUSE) {
+    if (verdict.kind() == Verdict.Kind.REJECT) {
       send(); // send earlier publishes first, or this rejection would fail them too
-      refuse(command, Reason.RATE_LIMITED, verdict.reason());
+      reject(command, Reason.RATE_LIMITED, verdict.reason());
       return;
     }
     Collector collector = null;
@@ -188,9 +188,9 @@ final class Publishing {
     if (topic == null || partition < topic.spec().partitions()) {
       return false;
     }
-    Ticket refused = new Ticket(command.topic());
-    refused.failed(BrokerException.noPartition(partition, topic.spec().partitions()));
-    outbound.publish(refused, ErrorCode.E_TOPIC_NOT_EXIST);
+    Ticket rejected = new Ticket(command.topic());
+    rejected.failed(BrokerException.noPartition(partition, topic.spec().partitions()));
+    outbound.publish(rejected, ErrorCode.E_TOPIC_NOT_EXIST);
     return true;
   }
 
@@ -409,7 +409,7 @@ final class Publishing {
     BrokerException error = Cancellation.error();
     sender.failWaiting(error);
     if (held != null) {
-      refuseHeld(error.getMessage());
+      rejectHeld(error.getMessage());
     }
   }
 
@@ -440,22 +440,22 @@ final class Publishing {
     unblock(topic);
     sender.openFailed(topic, BrokerException.notStored(reason));
     if (held != null && held.topic().equals(topic)) {
-      refuseHeld(reason);
+      rejectHeld(reason);
     }
   }
 
-  private void refuseHeld(String reason) {
-    refuse(held, Reason.UNAVAILABLE, reason);
+  private void rejectHeld(String reason) {
+    reject(held, Reason.UNAVAILABLE, reason);
     held = null;
     ticksHeld = 0;
     throttle.release();
   }
 
-  private void refuse(Publish command, Reason reason, String why) {
-    Ticket refused = new Ticket(command.topic());
-    refused.failed(reason, why);
+  private void reject(Publish command, Reason reason, String why) {
+    Ticket rejected = new Ticket(command.topic());
+    rejected.failed(reason, why);
     sender.failNext();
-    outbound.publish(refused, command.failure());
+    outbound.publish(rejected, command.failure());
   }
 
   private void unblock(TopicName topic) {
@@ -482,9 +482,9 @@ final class Publishing {
     if (!resume() && heldFor == WaitsFor.PARTITION) {
       Optional<String> reason = directory.unavailableReason(held.topic(), awaitedPartition);
       if (reason.isPresent()) {
-        refuseHeld((unavailable == null ? "" : unavailable + ": ") + reason.get());
+        rejectHeld((unavailable == null ? "" : unavailable + ": ") + reason.get());
       } else if (unavailable != null && ticksHeld >= UNAVAILABLE_TICKS_MAX) {
-        refuseHeld(unavailable.toString());
+        rejectHeld(unavailable.toString());
       }
     }
     return held == null;

@@ -19,12 +19,12 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -213,7 +213,7 @@ public final class Subscription {
     if (message instanceof Deliver deliver) {
       delivered(deliver);
     } else if (message instanceof SettleFailed failed) {
-      failed.failures().forEach(this::refuse);
+      failed.failures().forEach(this::reject);
     } else if (message instanceof ReadySet set) {
       acknowledged(link(set.partition()));
       shares.readySet(set.partition(), set.inFlight(), set.moreWaits());
@@ -290,11 +290,11 @@ public final class Subscription {
     return topic != null && topic.spec().isOrdered();
   }
 
-  private void refuse(Failure failure) {
-    refuse(Reason.NOT_IN_FLIGHT, failure);
+  private void reject(Failure failure) {
+    reject(Reason.NOT_IN_FLIGHT, failure);
   }
 
-  void refuse(Reason reason, Failure failure) {
+  void reject(Reason reason, Failure failure) {
     String error = failure.code() + " " + failure.text();
     context.rejected(consumer.stats(), reason, sub.topic().value(), error);
     outbound.reply(FrameEncoder.error(error));
@@ -306,7 +306,7 @@ public final class Subscription {
   private void moved(int partition, ActorRef<ChannelProtocol.Command> channel) {
     Link link = link(partition);
     if (link == null || (link.channel == null && !channel.equals(link.gone))) {
-      refused(partition);
+      onRejected(partition);
       return;
     }
     if (!channel.equals(link.channel)) {
@@ -370,7 +370,7 @@ public final class Subscription {
   }
 
   /** Schedules a retry after a partition has rejected the subscription. */
-  void refused(int partition) {
+  void onRejected(int partition) {
     if (partition != SubscribeFailed.WHOLE && link(partition) == null) {
       link(partition, null);
       unsubscribed++;
@@ -406,7 +406,7 @@ public final class Subscription {
   void settle(byte kind, long messageId, long argument, String why) {
     Link link = messageId == MessageId.NONE ? null : link(MessageId.partition(messageId));
     if (link == null || link.channel == null) {
-      refuse(Failure.notInFlight(kind, messageId));
+      reject(Failure.notInFlight(kind, messageId));
     } else {
       add(link, kind, MessageId.offset(messageId), argument, why);
       link.isSettling = true;

@@ -114,9 +114,9 @@ public final class TcpListener {
   /** Whether the connection is admitted. If not, it is closed with an error. */
   private static boolean admits(ConnectionLimits limits, Channel socket) {
     InetAddress address = Listening.peer(socket).getAddress();
-    Optional<Reason> refused = limits.enter(address);
-    if (refused.isPresent()) {
-      refuse(socket, refused.get());
+    Optional<Reason> rejected = limits.enter(address);
+    if (rejected.isPresent()) {
+      reject(socket, rejected.get());
       return false;
     }
     socket.closeFuture().addListener(closed -> limits.leave(address));
@@ -140,7 +140,7 @@ public final class TcpListener {
                 "",
                 NetUtil.toSocketAddressString(Listening.peer(socket)),
                 "the memory budget for connections is exhausted; raise" + " HERALD_HEAP");
-        refuse(socket, Reason.MEMORY);
+        reject(socket, Reason.MEMORY);
         return false;
       }
       budget.add(CONNECTION_BYTES); // takes the place of the connection being closed
@@ -167,11 +167,11 @@ public final class TcpListener {
             "",
             NetUtil.toSocketAddressString(Listening.peer(socket)),
             "sent no command yet, and all connections are in use (--max-connections)");
-    refuse(socket, Reason.CONNECTION_LIMIT);
+    reject(socket, Reason.CONNECTION_LIMIT);
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // closed whether or not the error arrives
-  private static void refuse(Channel socket, Reason reason) {
+  private static void reject(Channel socket, Reason reason) {
     byte[] frame = FrameEncoder.error(ErrorCode.E_TOO_MANY_CONNECTIONS + " " + words(reason));
     socket.writeAndFlush(Unpooled.wrappedBuffer(frame)).addListener(ChannelFutureListener.CLOSE);
   }

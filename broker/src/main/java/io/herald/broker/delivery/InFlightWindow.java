@@ -7,8 +7,8 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGH
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.timeline.MessageEvent;
-import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.function.LongPredicate;
 

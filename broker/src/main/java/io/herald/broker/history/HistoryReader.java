@@ -107,7 +107,7 @@ public final class HistoryReader {
       memory.notIdle(closer);
       CompletionStage<Optional<List<EventEnvelope>>> pulled =
           open == null
-              ? unlessRefused(location, () -> memory.reserve(location)).thenCompose(this::open)
+              ? unlessRejected(location, () -> memory.reserve(location)).thenCompose(this::open)
               : open.pull();
       // Complete the pull on the fair scheduler, so that the read's memory stays reserved until
       // this topic gets its turn to run. Otherwise, read results would pile up in mailboxes.
@@ -287,14 +287,14 @@ public final class HistoryReader {
       ReadReply.Stored stored, Source<T, akka.NotUsed> source) {
     var head = akka.stream.scaladsl.Sink.<T>headOption();
     var graph = source.toMat(head, Keep.right()).addAttributes(ENDS_RELIABLY);
-    return unlessRefused(stored, () -> memory.run(stored, () -> plain(graph.run(materializer))));
+    return unlessRejected(stored, () -> memory.run(stored, () -> plain(graph.run(materializer))));
   }
 
-  private <T> CompletionStage<T> unlessRefused(
+  private <T> CompletionStage<T> unlessRejected(
       ReadReply.Stored stored, Supplier<CompletionStage<T>> read) {
-    ArchiveException refusal = archive.readRefusal();
-    return refusal != null && stored.isEvicted()
-        ? CompletableFuture.failedStage(refusal)
+    ArchiveException rejection = archive.readRejection();
+    return rejection != null && stored.isEvicted()
+        ? CompletableFuture.failedStage(rejection)
         : read.get();
   }
 

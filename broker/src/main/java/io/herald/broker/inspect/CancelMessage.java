@@ -32,7 +32,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
         replyTo,
         batch -> {
           if (batch.isEmpty()) {
-            replyTo.refuse(StoredMessage.notFound(id, partition));
+            replyTo.reject(StoredMessage.notFound(id, partition));
           } else {
             boolean isForIt = batch.get().metadata().isFor(channel);
             long due = isForIt ? batch.get().deferrals().dueMillisOf(offset) : 0;
@@ -64,13 +64,13 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
             if (isCancelled) {
               replyTo.answer(Applied.INSTANCE);
             } else {
-              replyTo.refuse(
+              replyTo.reject(
                   Reason.MESSAGE_NOT_DEFERRED,
                   "message %s is %s in channel %s"
                       .formatted(MessageId.toString(request.id), before.word(), channel()));
             }
           },
-          replyTo::refuse);
+          replyTo::reject);
     }
   }
 }

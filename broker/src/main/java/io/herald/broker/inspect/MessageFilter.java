@@ -5,14 +5,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import io.herald.common.text.ByteSearch;
+import io.herald.common.text.Excerpt;
+import io.herald.common.text.JsonPath;
+import io.herald.common.text.UntrustedJson;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
-import io.herald.protocol.text.ByteSearch;
-import io.herald.protocol.text.Excerpt;
-import io.herald.protocol.text.JsonPath;
-import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.util.Optional;
 

@@ -138,7 +138,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       List<MissingSegment> local) {
     List<BadObject> lost = audit.bad().stream().filter(each -> !each.isLocal()).toList();
     if (!audit.error().isEmpty()) {
-      replyTo.refuse(
+      replyTo.reject(
           Reason.NOT_AVAILABLE,
           "nothing counts as lost while the archive is failing: " + audit.error());
     } else if (!lost.isEmpty()) {
@@ -171,13 +171,13 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
     NodeArchive archive = partition.archive();
     if (!isArchiveLost
         && lost.stream().anyMatch(each -> !audit.isFrom(archiveId, each.segment()))) {
-      replyTo.refuse(
+      replyTo.reject(
           Reason.DIFFERENT_ARCHIVE,
           ("%s is not the archive that partition %d uploaded its missing segments to. Set --archive"
                   + " back, or copy the objects. If that archive is permanently lost, add archive_lost=true (--archive-lost)")
               .formatted(archive.location(), partition.id().index()));
     } else if (!archive.isSharedByReplicas(partition.id())) {
-      replyTo.refuse(
+      replyTo.reject(
           Reason.NOT_AVAILABLE,
           "another replica may have the objects, because not all have proved that they use this archive; see herald status");
     }
@@ -286,10 +286,10 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       PartitionAccess partition, ReplyTarget replyTo, List<Lost> lost, LostMessages result) {
     if (!isChange() || lost.isEmpty()) {
       replyTo.answer(result);
-    } else if (policy == DiscardPolicy.REFUSE
+    } else if (policy == DiscardPolicy.REJECT
         && (result.discarded() > 0 || result.isIncomplete())) {
       // The caller allows no discards, and its dry run found none, so this loss is more recent.
-      replyTo.refuse(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
+      replyTo.reject(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
     } else {
       partition.declareLost(
           lost.stream().map(Lost::event).toList(),

@@ -38,7 +38,7 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
             replyTo,
             read -> {
               if (read.messages().isEmpty()) {
-                replyTo.refuse(StoredMessage.notFound(id, partition));
+                replyTo.reject(StoredMessage.notFound(id, partition));
               } else {
                 traceInChannels(partition, read.messages().get(0), replyTo);
               }

@@ -51,7 +51,7 @@ public record UnblockKeys(ChannelName channel, long id, boolean isRetry)
       unblock(access, List.of(offset), replyTo);
     } else {
       ChannelTrace.State state = new ChannelView(channel, access).trace(offset).state();
-      replyTo.refuse(
+      replyTo.reject(
           Reason.MESSAGE_NOT_BLOCKED,
           "message %s is not blocked in channel %s; its state is %s"
               .formatted(MessageId.toString(id), channel, state.name().toLowerCase(Locale.ROOT)));
@@ -60,6 +60,6 @@ public record UnblockKeys(ChannelName channel, long id, boolean isRetry)
 
   private void unblock(ChannelAccess access, List<Long> offsets, ReplyTarget replyTo) {
     access.unblock(
-        offsets, isRetry, () -> replyTo.answer(new KeysUnblocked(offsets.size())), replyTo::refuse);
+        offsets, isRetry, () -> replyTo.answer(new KeysUnblocked(offsets.size())), replyTo::reject);
   }
 }

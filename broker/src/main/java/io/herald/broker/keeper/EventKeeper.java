@@ -21,12 +21,12 @@ import akka.persistence.typed.javadsl.EventHandler;
 import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.SignalHandler;
 import io.herald.broker.loop.FairScheduler;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.PersistencePlugins;
-import io.herald.persistence.fencing.OwnedEvents;
-import io.herald.protocol.retry.Backoff;
+import io.herald.persistence.fencing.FencedEvents;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -59,7 +59,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   public record Persist<E>(List<E> events) implements Command<E> {}
 
   /** Sets the lease and epoch under which events are written; must precede the first event. */
-  record Own<E>(Ownership ownership) implements Command<E> {}
+  record Own<E>(LeaderEpoch leaderEpoch) implements Command<E> {}
 
   /** Stops after the pending write, if any. */
   public record Stop<E>() implements Command<E> {}
@@ -109,7 +109,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private final BiFunction<S, E, S> apply;
   private final SnapshotSchedule<E, S> snapshots;
   private final Consumer<Reply<S>> owner;
-  private Ownership ownership; // null until it is set
+  private LeaderEpoch leaderEpoch; // null until it is set
   private ActorRef<WriteEvents<E>> writer; // null during a backoff
   private Phase phase;
   private Persist<E> waiting; // buffered until the writer has recovered
@@ -220,7 +220,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     } else if (command instanceof Resumed<E> resumed) {
       resumed.next().run();
     } else if (command instanceof Own<E> own) {
-      ownership = own.ownership();
+      leaderEpoch = own.leaderEpoch();
     } else if (command instanceof Stop) {
       isStopping = true;
     } else {
@@ -231,7 +231,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
   private Behavior<Command<E>> proceed() {
     if (waiting != null && phase == Phase.IDLE) {
-      writer.tell(new WriteEvents<>(waiting.events(), ownership));
+      writer.tell(new WriteEvents<>(waiting.events(), leaderEpoch));
       waiting = null;
       phase = Phase.WRITING;
     } else if (isStopping && waiting == null && phase != Phase.WRITING) {
@@ -288,13 +288,13 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     getContext().scheduleOnce(delay, getContext().getSelf(), new Resumed<>(this::startWriter));
   }
 
-  /** The only command of a {@link Writer}; {@code ownership} is null if none was set. */
-  private record WriteEvents<E>(List<E> events, Ownership ownership) {}
+  /** The only command of a {@link Writer}; {@code leaderEpoch} is null if none was set. */
+  private record WriteEvents<E>(List<E> events, LeaderEpoch leaderEpoch) {}
 
   /** Recovers once and writes until the first failure. Reads only final fields of its keeper. */
   private final class Writer extends EventSourcedBehavior<WriteEvents<E>, Object, S> {
     private final ActorContext<WriteEvents<E>> context;
-    private final OwnedEvents<E, S> events = new OwnedEvents<>(this::applied);
+    private final FencedEvents<E, S> events = new FencedEvents<>(this::applied);
     private long snapshotSequenceNr = -1; // of the latest snapshot; 0 = none, -1 = not known yet
     private long attemptSequenceNr; // of the latest snapshot attempt, successful or not
     private long entryCount; // size of the events since the last snapshot attempt
@@ -364,8 +364,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
         // Subject this actor to the topic's fair share of time only now, after recovery. Akka
         // limits concurrent recoveries per node, so delaying one would block other topics.
         FairScheduler.chargeActorTo(topic);
-        if (write.ownership() != null) {
-          events.ownedBy(write.ownership());
+        if (write.leaderEpoch() != null) {
+          events.ownedBy(write.leaderEpoch());
         }
         return Effect()
             .persist(events.toWrite(write.events()))
@@ -425,11 +425,11 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     private final ActorRef<EventKeeper.Command<E>> keeper;
     private final Deque<Write<E>> writes = new ArrayDeque<>();
 
-    @SuppressWarnings("unchecked") // the no-op is not an E, but OwnedEvents filters it out
+    @SuppressWarnings("unchecked") // the no-op is not an E, but FencedEvents filters it out
     private final Write<E> barrier =
-        new Write<>(List.of((E) OwnedEvents.NoOpEvent.INSTANCE), () -> {}, () -> {});
+        new Write<>(List.of((E) FencedEvents.NoOpEvent.INSTANCE), () -> {}, () -> {});
 
-    private final Ownership ownership;
+    private final LeaderEpoch leaderEpoch;
     private final boolean mayOutliveLease;
     private S state;
     private boolean isInDoubt;
@@ -441,19 +441,19 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
      * a write or reply throws {@link LeadershipLostException}, and the owner restarts from the
      * store.
      *
-     * @param ownership a stored event is accepted only while this is valid, because otherwise
+     * @param leaderEpoch a stored event is accepted only while this is valid, because otherwise
      *     another node may have written in the meantime
      */
-    public KeptState(ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {
-      this(keeper, ownership, false);
+    public KeptState(ActorRef<EventKeeper.Command<E>> keeper, LeaderEpoch leaderEpoch) {
+      this(keeper, leaderEpoch, false);
     }
 
     private KeptState(
-        ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership, boolean mayOutliveLease) {
+        ActorRef<EventKeeper.Command<E>> keeper, LeaderEpoch leaderEpoch, boolean mayOutliveLease) {
       this.keeper = keeper;
-      this.ownership = ownership;
+      this.leaderEpoch = leaderEpoch;
       this.mayOutliveLease = mayOutliveLease;
-      keeper.tell(new EventKeeper.Own<>(ownership));
+      keeper.tell(new EventKeeper.Own<>(leaderEpoch));
     }
 
     /**
@@ -461,8 +461,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
      * expired. Writes that complete during that time are reported as failed, and may be retried.
      */
     public static <E, S> KeptState<E, S> outlivingLease(
-        ActorRef<EventKeeper.Command<E>> keeper, Ownership ownership) {
-      return new KeptState<>(keeper, ownership, true);
+        ActorRef<EventKeeper.Command<E>> keeper, LeaderEpoch leaderEpoch) {
+      return new KeptState<>(keeper, leaderEpoch, true);
     }
 
     /** The current stored state; null until it has been recovered. */
@@ -517,7 +517,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
 
     private void checkLease() {
       if (!mayOutliveLease) {
-        LeadershipLostException.check(ownership);
+        LeadershipLostException.check(leaderEpoch);
       }
     }
 
@@ -532,11 +532,11 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
         return false;
       }
       Write<E> done = writes.element(); // removed after its callback, which may add further writes
-      isInDoubt = reply instanceof EventKeeper.PersistFailed && ownership.epoch() != 0;
+      isInDoubt = reply instanceof EventKeeper.PersistFailed && leaderEpoch.epoch() != 0;
       if (reply instanceof EventKeeper.Persisted<S> persisted) {
         checkLease();
         state = persisted.state();
-        (ownership.isValid() ? done.onPersisted() : done.onFailed()).run();
+        (leaderEpoch.isValid() ? done.onPersisted() : done.onFailed()).run();
       } else {
         done.onFailed().run();
       }

@@ -1,7 +1,7 @@
 package io.herald.broker.keeper;
 
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.atomic.LongAdder;
 import org.slf4j.Logger;

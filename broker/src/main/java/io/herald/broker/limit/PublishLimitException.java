@@ -6,9 +6,9 @@ public final class PublishLimitException extends RuntimeException {
 
   private final long retryAfterSeconds;
 
-  public PublishLimitException(Verdict refusal) {
-    super(refusal.reason(), null, false, false);
-    this.retryAfterSeconds = refusal.retryAfterSeconds();
+  public PublishLimitException(Verdict rejection) {
+    super(rejection.reason(), null, false, false);
+    this.retryAfterSeconds = rejection.retryAfterSeconds();
   }
 
   /** When a retry may succeed; at least 1. */

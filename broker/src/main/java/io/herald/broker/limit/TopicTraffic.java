@@ -6,12 +6,12 @@ import io.herald.broker.limit.Verdict.Kind;
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
+import io.herald.common.text.Printable;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.LogLimit;
-import io.herald.protocol.text.Printable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -112,11 +112,11 @@ public final class TopicTraffic {
     Kind kind =
         switch (limiter.rule().whenLimited()) {
           case WAIT ->
-              waiting == Waiting.POSSIBLE || waiting == Waiting.BEGUN ? Kind.WAIT : Kind.REFUSE;
-          case REFUSE -> Kind.REFUSE;
+              waiting == Waiting.POSSIBLE || waiting == Waiting.BEGUN ? Kind.WAIT : Kind.REJECT;
+          case REJECT -> Kind.REJECT;
           case OVERFLOW -> Kind.OVERFLOW;
         };
-    if (kind == Kind.REFUSE) {
+    if (kind == Kind.REJECT) {
       rejected += demand.messages();
       loudest.add(demand.publisher(), address, demand.messages(), demand.bytes(), now);
       return new Verdict(kind, wait, reason(wait));

@@ -15,7 +15,7 @@ public record Verdict(Kind kind, long waitMillis, String reason) {
     /** Delay the publish, and check the limit again later. */
     WAIT,
     /** Reject the publish. */
-    REFUSE,
+    REJECT,
     /** Store the publish in the low-priority overflow partition. */
     OVERFLOW
   }

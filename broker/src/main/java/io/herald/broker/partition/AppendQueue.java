@@ -193,25 +193,25 @@ final class AppendQueue {
    * being written, the outcome is unknown.
    */
   long reject(String reason) {
-    long refused = writing.count + waiting.stream().mapToLong(Append::count).sum();
+    long rejected = writing.count + waiting.stream().mapToLong(Append::count).sum();
     answerWriting(append -> append.failWithUnknownOutcome(reason));
-    answerWaiting(append -> append.refuse(reason));
-    return refused;
+    answerWaiting(append -> append.reject(reason));
+    return rejected;
   }
 
   /** Rejects the waiting appends that fail a test; returns their message count. */
   long rejectUnless(String reason, Predicate<Append> stays) {
-    long refused = 0;
+    long rejected = 0;
     for (int left = waiting.size(); left > 0; left--) {
       Append append = waiting.removeFirst();
       if (stays.test(append)) {
         waiting.addLast(append);
       } else {
-        append.refuse(reason);
-        refused += append.count();
+        append.reject(reason);
+        rejected += append.count();
       }
     }
-    return refused;
+    return rejected;
   }
 
   /**

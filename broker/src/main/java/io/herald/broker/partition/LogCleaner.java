@@ -143,7 +143,7 @@ final class LogCleaner {
   }
 
   private boolean isDiskFull() {
-    return shared.reserve().refusal(log.key) != null;
+    return shared.reserve().rejection(log.key) != null;
   }
 
   /** The segments that the manifest no longer lists, and whose data may still exist. */
@@ -275,7 +275,7 @@ final class LogCleaner {
    * purge, and the next leader may still need the data.
    */
   CompletableFuture<Done> purge(String persistenceId) {
-    LeadershipLostException.check(log.ownership);
+    LeadershipLostException.check(log.leaderEpoch);
     return shared.purge().purge(persistenceId).toCompletableFuture();
   }
 
@@ -285,7 +285,7 @@ final class LogCleaner {
 
   /** Logs that a step in deleting the partition has failed, and repeats it later. */
   void retry(String persistenceId, Throwable failure, Runnable again) {
-    LeadershipLostException.check(log.ownership);
+    LeadershipLostException.check(log.leaderEpoch);
     Throwable reason = failure.getCause() == null ? failure : failure.getCause();
     StoreErrorLog.report(persistenceId, "could not be deleted: " + reason.getMessage());
     context.scheduleOnce(PURGE_AGAIN_AFTER, context.getSelf(), new TopicPartition.Resumed(again));

@@ -158,7 +158,7 @@ final class OverflowDedup {
   void add(Append append) {
     Forwarder from = append.forwarder();
     if (epochs.merge(from.partition(), from.epoch(), Math::max) > from.epoch()) {
-      append.refuse("partition " + from.partition() + " has a new leader");
+      append.reject("partition " + from.partition() + " has a new leader");
       return;
     }
     Attempt attempt = new Attempt(append, partition.monotonicMillis() + WAIT_MILLIS_MAX);
@@ -192,7 +192,7 @@ final class OverflowDedup {
   }
 
   private void reject(Attempt attempt, String reason) {
-    attempt.append.refuse("its deduplication key cannot be checked: " + reason);
+    attempt.append.reject("its deduplication key cannot be checked: " + reason);
     release(attempt);
   }
 

@@ -24,12 +24,14 @@ import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
 import io.herald.broker.partition.TopicPartition.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.retry.Backoff;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.BrokerSettings;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
@@ -49,8 +51,6 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
-import io.herald.protocol.retry.Backoff;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -123,7 +123,7 @@ final class PartitionLog {
   final TopicContext shared;
   final PartitionId id;
   final TopicOrPartition key;
-  final Ownership ownership;
+  final LeaderEpoch leaderEpoch;
   private final long topicRecoveredMillis;
   private final boolean mayHaveStaleTombstone;
   private final boolean isEphemeral;
@@ -193,7 +193,7 @@ final class PartitionLog {
       ActorContext<PartitionProtocol.Command> context,
       TopicContext shared,
       PartitionId id,
-      Ownership ownership,
+      LeaderEpoch leaderEpoch,
       TopicState topic,
       DedupWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
@@ -204,7 +204,7 @@ final class PartitionLog {
     this.shared = shared;
     this.id = id;
     this.key = TopicOrPartition.of(id.topic(), id.index());
-    this.ownership = ownership;
+    this.leaderEpoch = leaderEpoch;
     this.topicRecoveredMillis = topic.recoveredMillis();
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
@@ -227,7 +227,7 @@ final class PartitionLog {
                     manifestReplies),
             "manifest",
             DispatcherSelector.sameAsParent());
-    this.manifest = new KeptState<>(keeper, ownership);
+    this.manifest = new KeptState<>(keeper, leaderEpoch);
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
@@ -386,7 +386,7 @@ final class PartitionLog {
   boolean findsOpenSegmentMissing() {
     // An operator who recovers a group from its last replica accepts the loss of any
     // data that this replica lacks.
-    boolean isLossAccepted = isRestoring() && ownership.recoveredMillis() > 0;
+    boolean isLossAccepted = isRestoring() && leaderEpoch.recoveredMillis() > 0;
     return (lackedFilesBeforeRecovery || lacksFiles()) && !isLossAccepted;
   }
 
@@ -512,7 +512,7 @@ final class PartitionLog {
   }
 
   private long restoredMillis() {
-    return Math.max(shared.restoredMillis().getAsLong(), ownership.recoveredMillis());
+    return Math.max(shared.restoredMillis().getAsLong(), leaderEpoch.recoveredMillis());
   }
 
   /** The stored offsets that an operator has declared lost. */
@@ -710,7 +710,7 @@ final class PartitionLog {
   boolean isQuiet() {
     return !isEphemeral
         && isWritable()
-        && ownership.isValid()
+        && leaderEpoch.isValid()
         && pendingStages == 0
         && !manifest.isWriting()
         && !manifest.isInDoubt()
@@ -771,19 +771,19 @@ final class PartitionLog {
   }
 
   /** Why the store rejects this append, or null. */
-  String refusal(PartitionProtocol.Append append) {
+  String rejection(PartitionProtocol.Append append) {
     if (isUnavailable()) {
       return UNREADABLE;
     } else if (isOpenSegmentMissing) {
-      return missingRefusal();
+      return missingRejection();
     }
-    String full = isEphemeral ? null : reserve.refusal(key);
+    String full = isEphemeral ? null : reserve.rejection(key);
     boolean fits = full == null || reserve.hasRoomForProgress(key, append, append.sizeBytes());
-    return fits ? sizeRefusal(append) : full;
+    return fits ? sizeRejection(append) : full;
   }
 
   /** The error for publishers while the open segment is missing. */
-  String missingRefusal() {
+  String missingRejection() {
     return "partition " + id + ": " + auditor.describe(manifest.state().openSegment());
   }
 
@@ -791,7 +791,7 @@ final class PartitionLog {
    * Why this append is too large for the store, or null. A large append is written as a separate
    * event.
    */
-  private String sizeRefusal(PartitionProtocol.Append append) {
+  private String sizeRejection(PartitionProtocol.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;
     }
@@ -802,14 +802,14 @@ final class PartitionLog {
     if (bytes <= limit) {
       return null;
     }
-    String refusal =
+    String rejection =
         "this publish is %d bytes, but the store accepts at most %d in one write"
             .formatted(bytes, limit);
     String ending = TOO_LARGE_LOG.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
-      context.getLog().warn("partition {}: rejecting messages: {}{}", id, refusal, ending);
+      context.getLog().warn("partition {}: rejecting messages: {}{}", id, rejection, ending);
     }
-    return refusal;
+    return rejection;
   }
 
   /**
@@ -941,7 +941,7 @@ final class PartitionLog {
     if (isRestoring() || isOpenSegmentMissing) {
       // Skip segment numbers that may be in use: an incomplete replica may have segments
       // that its manifest does not list yet.
-      number = Math.max(number, ownership.recoveredMillis());
+      number = Math.max(number, leaderEpoch.recoveredMillis());
       long now = Math.max(NodeClock.millis(), restoredMillis());
       base = FirstOffset.afterRestore(tail, now);
       events.add(new ManifestEvent.PartitionRestored(now, tail, base));

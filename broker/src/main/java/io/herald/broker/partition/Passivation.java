@@ -68,7 +68,8 @@ final class Passivation {
         .take(key)
         .filter(
             idle ->
-                idle.incarnation() == log.id.incarnation() && idle.epoch() == log.ownership.epoch())
+                idle.incarnation() == log.id.incarnation()
+                    && idle.epoch() == log.leaderEpoch.epoch())
         .ifPresent(this::resume);
     log.shared.activity().started(key, this);
   }
@@ -172,7 +173,7 @@ final class Passivation {
     var idle =
         new IdlePartition(
             log.id.incarnation(),
-            log.ownership.epoch(),
+            log.leaderEpoch.epoch(),
             dueMillis,
             NodeClock.steps(),
             log.shared.store(),

@@ -6,13 +6,13 @@ import io.herald.broker.history.MissingSegment;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.name.ChannelName;
-import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -53,7 +53,7 @@ final class SegmentAuditor {
     var unused = lookForReturnedFiles(segment);
     suspects.add(segment.number());
     String problem = describe(segment);
-    if (log.ownership.isValid()) { // otherwise the next leader may have deleted the segment
+    if (log.leaderEpoch.isValid()) { // otherwise the next leader may have deleted the segment
       report(problem);
     }
     return new ArchiveException(ArchiveException.Kind.LOCAL, problem);

@@ -158,7 +158,7 @@ final class SegmentLifecycle {
   }
 
   /** Starts freeing space if the partition is full; returns why it rejects appends, or null. */
-  String refusalWhenFull() {
+  String rejectionWhenFull() {
     Retention retention = log.rules().retention();
     if (!retention.isFull(log.storedBytes())) {
       return null;

@@ -57,8 +57,8 @@ import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.MessageTimes;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
@@ -180,7 +180,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final DiskReserve reserve;
   private final PartitionId id;
   private final boolean isEphemeral;
-  private final Ownership ownership;
+  private final LeaderEpoch leaderEpoch;
   private final TopicDirectory directory;
   private final ActorRef<TopicProtocol.Command> topic;
   private OverflowDedup overflowDedup; // null until an append needs it
@@ -200,7 +200,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       TopicContext shared,
       PartitionId id,
       TopicState state,
-      Ownership ownership,
+      LeaderEpoch leaderEpoch,
       ActorRef<TopicProtocol.Command> topic) {
     super(context);
     FairScheduler.chargeActorTo(id.topic());
@@ -208,7 +208,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.timers = timers;
     this.id = id;
     this.isEphemeral = id.topic().isEphemeral();
-    this.ownership = ownership;
+    this.leaderEpoch = leaderEpoch;
     this.directory = shared.directory();
     this.topic = topic;
     this.reserve = shared.reserve();
@@ -224,7 +224,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
             id.index(), shared.store().batchBytesMax(), shared.store().grownBatchBytesMax(), keys);
     Consumer<EventKeeper.Reply<ManifestState>> manifestReplies =
         EventKeeper.replies(context, ManifestReplied::new);
-    this.log = new PartitionLog(context, shared, id, ownership, state, keys, manifestReplies);
+    this.log = new PartitionLog(context, shared, id, leaderEpoch, state, keys, manifestReplies);
     this.channels = new PartitionChannels(log, topic, state);
     HistoryReader history =
         new HistoryReader(
@@ -244,20 +244,20 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
    * Creates the actor.
    *
    * @param state the state of the topic
-   * @param ownership stored messages are acknowledged only while this is valid
+   * @param leaderEpoch stored messages are acknowledged only while this is valid
    * @param topic is notified when the partition accepts publishes
    */
   public static Behavior<Command> create(
       TopicContext shared,
       PartitionId id,
       TopicState state,
-      Ownership ownership,
+      LeaderEpoch leaderEpoch,
       ActorRef<TopicProtocol.Command> topic) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
                 timers ->
-                    new TopicPartition(context, timers, shared, id, state, ownership, topic)));
+                    new TopicPartition(context, timers, shared, id, state, leaderEpoch, topic)));
   }
 
   /** Replies to all waiting requests, whatever the reason for the stop. */
@@ -377,20 +377,20 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       append.redirect();
       return;
     }
-    String refusal = append.isInternal() ? null : directory.refusal();
-    refusal = refusal == null ? log.refusal(append) : refusal;
-    if (refusal == null && !waitsForSpace) {
-      refusal = lifecycle.refusalWhenFull();
-      if (refusal != null && lifecycle.isFreeingSpace()) {
+    String rejection = append.isInternal() ? null : directory.rejection();
+    rejection = rejection == null ? log.rejection(append) : rejection;
+    if (rejection == null && !waitsForSpace) {
+      rejection = lifecycle.rejectionWhenFull();
+      if (rejection != null && lifecycle.isFreeingSpace()) {
         waitsForSpace = true;
         timers.startSingleTimer(FullTimeout.INSTANCE, FULL_WAIT);
-        refusal = null;
+        rejection = null;
       }
-      refusal = append.isRedriven() ? null : refusal;
+      rejection = append.isRedriven() ? null : rejection;
     }
-    if (refusal != null && !appends.isDuplicate(append, NodeClock.millis())) {
-      append.refuse(refusal);
-      stats.add(REFUSED, append.count());
+    if (rejection != null && !appends.isDuplicate(append, NodeClock.millis())) {
+      append.reject(rejection);
+      stats.add(REJECTED, append.count());
       return;
     }
     appends.add(append);
@@ -404,18 +404,18 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     if (!waitsForSpace || phase != Phase.ACTIVE || (lifecycle.isFreeingSpace() && !isTimeout)) {
       return;
     }
-    String refusal = lifecycle.refusalWhenFull();
-    if (refusal != null && lifecycle.isFreeingSpace() && !isTimeout) {
+    String rejection = lifecycle.rejectionWhenFull();
+    if (rejection != null && lifecycle.isFreeingSpace() && !isTimeout) {
       return;
     }
     waitsForSpace = false;
     timers.cancel(FullTimeout.INSTANCE);
-    if (refusal != null) {
+    if (rejection != null) {
       long now = NodeClock.millis();
       stats.add(
-          REFUSED,
+          REJECTED,
           appends.rejectUnless(
-              refusal, each -> each.isRedriven() || appends.isDuplicate(each, now)));
+              rejection, each -> each.isRedriven() || appends.isDuplicate(each, now)));
     }
     writeNext();
   }
@@ -480,7 +480,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
   private void onWritten(SegmentState segment) {
     LeadershipLostException.check(
-        ownership); // if the leadership was lost, the batch must not be acknowledged
+        leaderEpoch); // if the leadership was lost, the batch must not be acknowledged
     MessageBatch batch = log.written(segment, channels.isHolding());
     if (phase == Phase.DELETING) {
       appends.redirect();
@@ -524,7 +524,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     log.segmentRecovered(segment);
     if (log.isOpenSegmentMissing()) {
       isTailEstimated = true;
-      reject(log.missingRefusal());
+      reject(log.missingRejection());
     } else if (isTailEstimated && !log.isRestoring()) {
       isTailEstimated = false;
       channels.restartAll(); // so that they see the real tail, or the skipped offsets
@@ -568,7 +568,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       reject("the message log cannot be written"); // instead of letting appends wait
     }
     if (reply.isFailure() && channels.isHoldPending() && phase == Phase.ACTIVE) {
-      stats.add(REFUSED, appends.rejectUnless("the message log cannot be written", any -> false));
+      stats.add(REJECTED, appends.rejectUnless("the message log cannot be written", any -> false));
     }
     writeNext();
     purgeIfIdle();
@@ -598,7 +598,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         && reserve.roomFor(log.key, appends.nextBytesMax()) == DiskReserve.Room.NONE) {
       long bytes = appends.nextBytesMax();
       stats.add(
-          REFUSED,
+          REJECTED,
           appends.rejectUnless(
               reserve.explanation(log.key),
               each -> reserve.hasRoomForProgress(log.key, each, bytes)));
@@ -607,7 +607,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   private void reject(String reason) {
-    stats.add(REFUSED, appends.reject(reason));
+    stats.add(REJECTED, appends.reject(reason));
   }
 
   /**
@@ -725,12 +725,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public Forwarder self() {
-      return new Forwarder(id.index(), ownership.epoch());
+      return new Forwarder(id.index(), leaderEpoch.epoch());
     }
 
     @Override
     public boolean knowsKeys() {
-      return isReady && phase == Phase.ACTIVE && !log.isDown() && ownership.isValid();
+      return isReady && phase == Phase.ACTIVE && !log.isDown() && leaderEpoch.isValid();
     }
 
     @Override
@@ -757,7 +757,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public void proveLeadership(Runnable proved, Runnable failed) {
-      if (ownership.epoch() == 0) {
+      if (leaderEpoch.epoch() == 0) {
         proved.run(); // the embedded store has no other leader
       } else {
         log.manifest.fence(proved, failed);
@@ -798,16 +798,16 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       }
       ReplyTarget replyTo = new ReplyTarget(id.index(), ask.replyTo());
       if (phase == Phase.DELETING) {
-        replyTo.refuse(BrokerException.noTopic());
-      } else if (!ownership.isValid()) {
-        replyTo.refuse(Reason.NOT_AVAILABLE, "this node may no longer own partition " + id.index());
+        replyTo.reject(BrokerException.noTopic());
+      } else if (!leaderEpoch.isValid()) {
+        replyTo.reject(Reason.NOT_AVAILABLE, "this node may no longer own partition " + id.index());
       } else if (ask.revision() > topic().revision()) {
         channels.report();
-        replyTo.refuse(
+        replyTo.reject(
             Reason.NOT_AVAILABLE,
             "partition " + id.index() + " has not received the topic's latest change");
       } else if (ask.revision() < channels.revision() && ask.request().isChange()) {
-        replyTo.refuse(Reason.NOT_AVAILABLE, "the topic has changed since the request was sent");
+        replyTo.reject(Reason.NOT_AVAILABLE, "the topic has changed since the request was sent");
       } else {
         ask.request().handle(this, replyTo);
       }
@@ -884,7 +884,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.with(
           task.channel(),
           channel -> channel.tell(new ChannelProtocol.Ask(task, replyTo)),
-          replyTo::refuse);
+          replyTo::reject);
     }
 
     @Override
@@ -951,7 +951,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
     @Override
     public void seek(MoveChannel move, ReplyTarget replyTo) {
-      channels.with(move.channel(), channel -> seek(channel, move, replyTo), replyTo::refuse);
+      channels.with(move.channel(), channel -> seek(channel, move, replyTo), replyTo::reject);
     }
 
     /**
@@ -961,7 +961,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     private void seek(PartitionChannel channel, MoveChannel wanted, ReplyTarget replyTo) {
       MoveChannel move = wanted.startingAt(log.firstKept());
       if (move.to().offset() < log.firstKept()) {
-        replyTo.refuse(log.positionDeleted());
+        replyTo.reject(log.positionDeleted());
       } else {
         channel.seeksTo(move.to().offset());
         ask(move, new ReplyTarget(id.index(), andThen(replyTo.replyTo(), channel::seekCompleted)));
@@ -991,9 +991,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
           (value, failure) -> {
             waiting.remove(replyTo.replyTo(), replyTo);
             if (replyTo.cancellation().isCanceled()) {
-              replyTo.refuse(Cancellation.error());
+              replyTo.reject(Cancellation.error());
             } else if (failure != null) {
-              replyTo.refuse(failure);
+              replyTo.reject(failure);
             } else {
               next.accept(value);
             }

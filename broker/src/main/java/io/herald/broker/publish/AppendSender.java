@@ -255,7 +255,7 @@ public final class AppendSender {
     remove(answered);
     if (reply instanceof AppendReply.Failed failed) {
       failedToken = Math.min(failedToken, reply.token());
-      answered.outcome.failed(failed.refusal());
+      answered.outcome.failed(failed.rejection());
     } else if (reply instanceof AppendReply.Appended appended) {
       answered.outcome.stored(appended.firstId(), appended.isDuplicate());
     }

@@ -136,7 +136,7 @@ public final class Publisher {
       return send(topic, key, partition, messages, cancellation);
     }
     Verdict verdict = admission.admit(topic, messages.demand(), waiting);
-    if (verdict.kind() == Verdict.Kind.REFUSE) {
+    if (verdict.kind() == Verdict.Kind.REJECT) {
       return CompletableFuture.failedFuture(new PublishLimitException(verdict));
     }
     boolean isLow = verdict.kind() == Verdict.Kind.OVERFLOW;
@@ -208,7 +208,7 @@ public final class Publisher {
     if (reply instanceof AppendReply.Appended appended) {
       outcome.complete(new Published(appended.firstId(), appended.isDuplicate()));
     } else if (reply instanceof AppendReply.Failed failed) {
-      outcome.completeExceptionally(failed.refusal());
+      outcome.completeExceptionally(failed.rejection());
     } else { // the partition is moving or the topic was deleted, so nothing was stored
       answered
           .detour

@@ -156,9 +156,9 @@ public final class DeadLetterScan {
         .exceptionallyCompose(
             failure -> {
               Throwable cause = BrokerException.unwrap(failure);
-              return cause instanceof BrokerException refusal
-                      && (refusal.reason() == Reason.TOPIC_NOT_FOUND
-                          || refusal.reason() == Reason.CHANNEL_NOT_FOUND)
+              return cause instanceof BrokerException rejection
+                      && (rejection.reason() == Reason.TOPIC_NOT_FOUND
+                          || rejection.reason() == Reason.CHANNEL_NOT_FOUND)
                   ? CompletableFuture.completedFuture(new TreeMap<>())
                   : CompletableFuture.failedFuture(cause);
             });

@@ -18,6 +18,6 @@ public record FinishDeadLetters(int partition, ChannelName channel, List<Long> o
     implements ChannelRequest, Change {
   @Override
   public void handle(ChannelAccess access, ReplyTarget replyTo) {
-    access.drop(offsets, () -> replyTo.answer(Applied.INSTANCE), replyTo::refuse);
+    access.drop(offsets, () -> replyTo.answer(Applied.INSTANCE), replyTo::reject);
   }
 }

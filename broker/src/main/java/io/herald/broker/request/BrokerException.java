@@ -109,7 +109,7 @@ public final class BrokerException extends RuntimeException implements NodeMessa
         failure -> {
           Throwable cause = unwrap(failure);
           return CompletableFuture.failedStage(
-              cause instanceof BrokerException refusal ? refusal.afterStoring() : cause);
+              cause instanceof BrokerException rejection ? rejection.afterStoring() : cause);
         });
   }
 

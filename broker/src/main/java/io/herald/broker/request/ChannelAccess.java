@@ -82,14 +82,14 @@ public interface ChannelAccess {
    * @param done receives whether the message was canceled, once the change is persisted
    */
   void cancel(
-      long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> refused);
+      long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> rejected);
 
   /**
    * Finishes dead letters that have been redriven and are not in flight.
    *
    * @param done runs once the change is persisted; in-flight messages are not dropped
    */
-  void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> refused);
+  void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> rejected);
 
   /**
    * Retries or dead-letters failed messages that are blocking their keys in an ordered channel.
@@ -97,7 +97,7 @@ public interface ChannelAccess {
    * @param done runs once the change and the dead letters are persisted
    */
   void unblock(
-      List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> refused);
+      List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> rejected);
 
   /**
    * Finishes, requeues or touches a message.
@@ -114,12 +114,12 @@ public interface ChannelAccess {
    * @param done receives the offsets of the affected messages, once their dead letters are stored
    *     if the request asks for any
    */
-  void fail(FailMessages request, Consumer<List<Long>> done, Consumer<BrokerException> refused);
+  void fail(FailMessages request, Consumer<List<Long>> done, Consumer<BrokerException> rejected);
 
   /**
    * Moves the channel to another offset.
    *
    * @param sought receives the result once it is persisted
    */
-  void seek(Seek seek, Consumer<SeekResult> sought, Consumer<BrokerException> refused);
+  void seek(Seek seek, Consumer<SeekResult> sought, Consumer<BrokerException> rejected);
 }

@@ -7,7 +7,7 @@ public enum DiscardPolicy {
   /** The operation only reports its effect, and changes nothing. */
   DRY_RUN,
   /** The operation fails and changes nothing. */
-  REFUSE,
+  REJECT,
   /** The operation discards the messages, because the caller has confirmed it. */
   CONFIRMED;
 
@@ -18,14 +18,14 @@ public enum DiscardPolicy {
    * @throws BrokerException CONFIRMATION_REQUIRED, with that number in its message
    */
   public void check(long discarded) {
-    if (this == REFUSE && discarded > 0) {
+    if (this == REJECT && discarded > 0) {
       throw unconfirmed(describe(discarded));
     }
   }
 
   /** Like {@link #check}, for an operation that may also discard messages that it cannot count. */
   public void checkAtLeast(long discarded) {
-    if (this == REFUSE) {
+    if (this == REJECT) {
       throw unconfirmed(describe(discarded) + ", and an unknown number of later ones");
     }
   }

@@ -80,7 +80,7 @@ public record FailMessages(
 
   @Override
   public void handle(ChannelAccess access, ReplyTarget replyTo) {
-    access.fail(this, offsets -> replyTo.answer(settled(Set.copyOf(offsets))), replyTo::refuse);
+    access.fail(this, offsets -> replyTo.answer(settled(Set.copyOf(offsets))), replyTo::reject);
   }
 
   /**

@@ -39,11 +39,11 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
     SeekResult effect = SeekResult.from(access, seek);
     if (policy == DiscardPolicy.DRY_RUN) {
       replyTo.answer(effect);
-    } else if (policy == DiscardPolicy.REFUSE && effect.skipped() > 0) {
+    } else if (policy == DiscardPolicy.REJECT && effect.skipped() > 0) {
       // The caller's dry run found no messages to skip, so the channel has moved since.
-      replyTo.refuse(Reason.NOT_AVAILABLE, "the channel was moved in the meantime; try again");
+      replyTo.reject(Reason.NOT_AVAILABLE, "the channel was moved in the meantime; try again");
     } else {
-      access.seek(seek, replyTo::answer, replyTo::refuse);
+      access.seek(seek, replyTo::answer, replyTo::reject);
     }
   }
 

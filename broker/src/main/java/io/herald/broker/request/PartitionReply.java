@@ -5,7 +5,7 @@ import java.util.List;
 
 /** A message to a {@link ReplyCollector}. */
 public sealed interface PartitionReply extends NodeMessage {
-  /** The partition index in a {@link Refused} that stands for the topic itself. */
+  /** The partition index in a {@link Rejected} that stands for the topic itself. */
   int TOPIC = -1;
 
   /**
@@ -24,5 +24,5 @@ public sealed interface PartitionReply extends NodeMessage {
   record Answered(int partition, PartitionResult answer) implements PartitionReply {}
 
   /** A rejection from a partition or from the {@link #TOPIC}. */
-  record Refused(int partition, BrokerException reason) implements PartitionReply {}
+  record Rejected(int partition, BrokerException reason) implements PartitionReply {}
 }

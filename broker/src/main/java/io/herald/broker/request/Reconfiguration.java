@@ -234,9 +234,9 @@ public interface Reconfiguration extends Change, Retryable {
         return own.byName().containsKey(value.name())
             ? List.of()
             : new ConfigChange(value.channel(), Map.of(value.name(), value.value())).events(topic);
-      } catch (BrokerException refusal) {
+      } catch (BrokerException rejection) {
         LOG.warn(
-            "topic {} cannot inherit a setting from other nodes: {}", name, refusal.getMessage());
+            "topic {} cannot inherit a setting from other nodes: {}", name, rejection.getMessage());
         return List.of();
       }
     }

@@ -9,7 +9,7 @@ import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply.Answered;
 import io.herald.broker.request.PartitionReply.Expected;
-import io.herald.broker.request.PartitionReply.Refused;
+import io.herald.broker.request.PartitionReply.Rejected;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,7 +62,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   private final Optional<Retry> retry; // empty = no retries
   private final Supplier<Optional<String>> unavailable;
   private final SortedMap<Integer, PartitionResult> answers = new TreeMap<>();
-  private final SortedMap<Integer, BrokerException> refusals = new TreeMap<>();
+  private final SortedMap<Integer, BrokerException> rejections = new TreeMap<>();
   private Expected expected; // null until the topic has forwarded the request
   private TopicVersion version = TopicVersion.UNKNOWN;
   private boolean mayTopicHaveStored;
@@ -141,15 +141,15 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
       mayTopicHaveStored |= told.isStored(); // stays true even if a retry stores nothing
     } else if (message instanceof Answered answered) {
       answers.putIfAbsent(answered.partition(), answered.answer());
-      refusals.remove(answered.partition()); // it succeeded on retry
-    } else if (message instanceof Refused refused) {
-      if (refused.partition() == PartitionReply.TOPIC) {
-        return onRefusedByTopic(refused.reason());
+      rejections.remove(answered.partition()); // it succeeded on retry
+    } else if (message instanceof Rejected rejected) {
+      if (rejected.partition() == PartitionReply.TOPIC) {
+        return onRejectedByTopic(rejected.reason());
       }
-      if (!answers.containsKey(refused.partition())) {
-        refusals.merge(
-            refused.partition(),
-            refused.reason(),
+      if (!answers.containsKey(rejected.partition())) {
+        rejections.merge(
+            rejected.partition(),
+            rejected.reason(),
             (old, next) -> old.reason() == Reason.OUTCOME_UNKNOWN ? old : next);
       }
     }
@@ -164,20 +164,20 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
    * Handles a rejection by the topic. NOT_AVAILABLE can also mean that one partition is unreachable
    * while the others apply the change, so the change may have been stored.
    */
-  private Behavior<Object> onRefusedByTopic(BrokerException reason) {
+  private Behavior<Object> onRejectedByTopic(BrokerException reason) {
     boolean isUndelivered = reason.reason() == Reason.NOT_AVAILABLE;
     mayTopicHaveStored |= isUndelivered && !version.equals(TopicVersion.UNKNOWN);
-    return isUndelivered && retry.isPresent() ? this : end(refusal(reason));
+    return isUndelivered && retry.isPresent() ? this : end(rejection(reason));
   }
 
   private boolean hasAllReplies() {
-    return expected != null && answers.size() + refusals.size() >= expected.partitions().size();
+    return expected != null && answers.size() + rejections.size() >= expected.partitions().size();
   }
 
   /** Whether a partition that rejected the request may be moving to a node where it can respond. */
   private boolean isAnyMoving() {
     return retry.filter(Retry::mayMove).isPresent()
-        && refusals.values().stream()
+        && rejections.values().stream()
             .map(BrokerException::reason)
             .anyMatch(Set.of(Reason.NOT_AVAILABLE, Reason.OUTCOME_UNKNOWN)::contains);
   }
@@ -188,21 +188,22 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   }
 
   private StatusReply<PartitionResults> outcome() {
-    for (BrokerException refusal : refusals.values()) {
-      if (refusal.reason() != Reason.CHANNEL_NOT_FOUND) {
-        return refusal(refusal);
+    for (BrokerException rejection : rejections.values()) {
+      if (rejection.reason() != Reason.CHANNEL_NOT_FOUND) {
+        return rejection(rejection);
       }
     }
-    return answers.isEmpty() && !refusals.isEmpty()
-        ? StatusReply.error(refusals.get(refusals.lastKey()))
+    return answers.isEmpty() && !rejections.isEmpty()
+        ? StatusReply.error(rejections.get(rejections.lastKey()))
         : StatusReply.success(new PartitionResults(answers));
   }
 
-  private StatusReply<PartitionResults> refusal(BrokerException reason) {
+  private StatusReply<PartitionResults> rejection(BrokerException reason) {
     boolean mayBeStored =
         mayTopicHaveStored
             || !answers.isEmpty()
-            || refusals.values().stream().anyMatch(each -> each.reason() == Reason.OUTCOME_UNKNOWN);
+            || rejections.values().stream()
+                .anyMatch(each -> each.reason() == Reason.OUTCOME_UNKNOWN);
     return StatusReply.error(isChange && mayBeStored ? reason.afterStoring() : reason);
   }
 
@@ -218,7 +219,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
     }
     List<String> missing = new ArrayList<>();
     for (int partition : expected.partitions()) {
-      if (!answers.containsKey(partition) && !refusals.containsKey(partition)) {
+      if (!answers.containsKey(partition) && !rejections.containsKey(partition)) {
         missing.add(Integer.toString(partition));
       }
     }

@@ -44,17 +44,17 @@ public final class ReplyTarget {
     send(new PartitionReply.Answered(partition, answer));
   }
 
-  public void refuse(Reason reason, String message) {
-    refuse(new BrokerException(reason, message));
+  public void reject(Reason reason, String message) {
+    reject(new BrokerException(reason, message));
   }
 
   /** Replies with a failure. A {@link BrokerException} is forwarded unchanged. */
-  public void refuse(Throwable failure) {
+  public void reject(Throwable failure) {
     send(
-        new PartitionReply.Refused(
+        new PartitionReply.Rejected(
             partition,
-            BrokerException.unwrap(failure) instanceof BrokerException refusal
-                ? refusal
+            BrokerException.unwrap(failure) instanceof BrokerException rejection
+                ? rejection
                 : new BrokerException(
                     Reason.NOT_AVAILABLE, "partition " + partition + describe(failure))));
   }
@@ -76,10 +76,10 @@ public final class ReplyTarget {
   public void settle(StatusReply<Done> outcome) {
     if (outcome.isSuccess()) {
       answer(Applied.INSTANCE);
-    } else if (outcome.getError() instanceof BrokerException refusal) {
-      refuse(refusal);
+    } else if (outcome.getError() instanceof BrokerException rejection) {
+      reject(rejection);
     } else {
-      refuse(BrokerException.unknown(outcome.getError().getMessage()));
+      reject(BrokerException.unknown(outcome.getError().getMessage()));
     }
   }
 }

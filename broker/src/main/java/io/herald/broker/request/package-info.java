@@ -3,7 +3,7 @@
  *
  * <pre>
  *   Broker.ask ─► Topics ─► Topic ─────► TopicPartition ─────► (Channel)
- *        ▲                    │ Expected       │ Answered, Refused │
+ *        ▲                    │ Expected       │ Answered, Rejected │
  *        └── ReplyCollector ◄─┴────────────────┴───────────────────┘
  * </pre>
  *

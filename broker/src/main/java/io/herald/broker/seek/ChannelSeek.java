@@ -54,7 +54,7 @@ public final class ChannelSeek {
                   how ->
                       broker.ask(
                           topic, new SeekChannel(channel, partition, found.destinations(), how));
-              if (policy != DiscardPolicy.REFUSE) {
+              if (policy != DiscardPolicy.REJECT) {
                 return move.apply(policy);
               }
               return move.apply(DiscardPolicy.DRY_RUN)

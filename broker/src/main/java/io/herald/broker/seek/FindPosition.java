@@ -37,7 +37,7 @@ public record FindPosition(SeekTarget target, int partition)
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     if (access.id().topic().isEphemeral()) {
-      replyTo.refuse(Reason.INVALID, "topic: ephemeral topics have no retained messages");
+      replyTo.reject(Reason.INVALID, "topic: ephemeral topics have no retained messages");
       return;
     }
     // A topic without channels blocks its messages from delivery, but its first channel may

@@ -102,7 +102,7 @@ final class AppendWindow {
       next.append().failWithUnknownOutcome(reason);
     }
     while (!waiting.isEmpty() && nowNanos - waiting.peek().deadlineNanos() >= 0) {
-      waiting.remove().append().refuse(reason); // it was never sent
+      waiting.remove().append().reject(reason); // it was never sent
     }
     sendNext(nowNanos);
   }

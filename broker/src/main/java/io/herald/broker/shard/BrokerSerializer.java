@@ -140,7 +140,7 @@ public final class BrokerSerializer extends SerializerWithStringManifest
             ActorRef.class,
             actor -> refs.toSerializationFormat((ActorRef<?>) actor),
             refs::resolveActorRef)
-        .add(BrokerException.class, Refusal.class, Refusal::of, Refusal::exception)
+        .add(BrokerException.class, Rejection.class, Rejection::of, Rejection::exception)
         .add(ClientStats.class, Client.class, Client::of, Client::stats)
         .addTo(CBORMapper.builder(cbor))
         .disable(MapperFeature.USE_ANNOTATIONS) // the annotations are for HTTP
@@ -196,9 +196,9 @@ public final class BrokerSerializer extends SerializerWithStringManifest
     }
   }
 
-  private record Refusal(BrokerException.Reason reason, String message) {
-    static Refusal of(BrokerException refusal) {
-      return new Refusal(refusal.reason(), refusal.getMessage());
+  private record Rejection(BrokerException.Reason reason, String message) {
+    static Rejection of(BrokerException rejection) {
+      return new Rejection(rejection.reason(), rejection.getMessage());
     }
 
     BrokerException exception() {

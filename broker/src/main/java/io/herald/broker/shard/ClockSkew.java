@@ -1,8 +1,8 @@
 package io.herald.broker.shard;
 
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.retry.LogLimit;
-import io.herald.protocol.text.GoDuration;
+import io.herald.common.retry.LogLimit;
+import io.herald.common.text.GoDuration;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

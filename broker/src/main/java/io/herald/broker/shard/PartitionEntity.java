@@ -18,17 +18,17 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicPartition;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -132,7 +132,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private final TopicContext shared;
   private final TopicName topic;
   private final int index;
-  private final Ownership ownership;
+  private final LeaderEpoch leaderEpoch;
   private final Shards shards;
   private final ActorRef<TopicProtocol.Description> descriptions;
   private ActorRef<PartitionProtocol.Command> partition;
@@ -149,13 +149,13 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       TopicContext shared,
       TopicName topic,
       int index,
-      Ownership ownership,
+      LeaderEpoch leaderEpoch,
       Shards shards) {
     super(context);
     this.shared = shared;
     this.topic = topic;
     this.index = index;
-    this.ownership = ownership;
+    this.leaderEpoch = leaderEpoch;
     this.shards = shards;
     this.descriptions = context.messageAdapter(TopicProtocol.Description.class, FromTopic::new);
     describe();
@@ -163,9 +163,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
 
   /** Creates a partition of a shard that this node leads. */
   static Behavior<Command> create(
-      TopicContext shared, TopicName topic, int index, Ownership ownership, Shards shards) {
+      TopicContext shared, TopicName topic, int index, LeaderEpoch leaderEpoch, Shards shards) {
     return Behaviors.setup(
-        context -> new PartitionEntity(context, shared, topic, index, ownership, shards));
+        context -> new PartitionEntity(context, shared, topic, index, leaderEpoch, shards));
   }
 
   /** Fails this actor if the partition fails. The {@link ShardHost} restarts it. */
@@ -311,7 +311,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
                         shared,
                         new PartitionId(topic, described.incarnation(), index),
                         described,
-                        ownership,
+                        leaderEpoch,
                         fromPartition)),
                 "partition",
                 DispatcherSelector.sameAsParent());

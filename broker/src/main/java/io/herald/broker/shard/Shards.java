@@ -23,8 +23,8 @@ import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.Topics;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
@@ -297,9 +297,9 @@ public final class Shards implements Topics.Router, Topic.Host {
 
   @Override
   public CompletionStage<TopicState> repair(
-      TopicName topic, TopicState stored, Ownership ownership) {
+      TopicName topic, TopicState stored, LeaderEpoch leaderEpoch) {
     boolean isListed = unloaded.remove(topic);
-    if (!topic.isEphemeral() && stored.predates(ownership.recoveredMillis())) {
+    if (!topic.isEphemeral() && stored.predates(leaderEpoch.recoveredMillis())) {
       return reconcile(topic, stored);
     } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
       return DamagedTopic.repair(this, topic, stored);
@@ -484,18 +484,22 @@ public final class Shards implements Topics.Router, Topic.Host {
     }
 
     @Override
-    public void elected(int shard, Ownership ownership) {
+    public void elected(int shard, LeaderEpoch leaderEpoch) {
       isLoading = true; // set early, before the loader learns of the election
       led.add(shard);
-      if (ownership.recoveredMillis() > 0) {
+      if (leaderEpoch.recoveredMillis() > 0) {
         recovered.put(
             shard,
             new RecoveredShard(
-                system, shared, host, Shards.this::unavailableShards, ownership.recoveredMillis()));
+                system,
+                shared,
+                host,
+                Shards.this::unavailableShards,
+                leaderEpoch.recoveredMillis()));
       }
-      host.tell(new ShardHost.Elected(shard, ownership));
+      host.tell(new ShardHost.Elected(shard, leaderEpoch));
       loader.tell(new TopicLoader.Leads(shard, true));
-      if (ownership.recoveredMillis() > 0) {
+      if (leaderEpoch.recoveredMillis() > 0) {
         recovered
             .get(shard)
             .start(
@@ -545,12 +549,12 @@ public final class Shards implements Topics.Router, Topic.Host {
   private final class Factory implements ShardHost.Entities {
     @Override
     @SuppressWarnings("unchecked") // tell sends only commands of the entity's type
-    public Behavior<Object> create(TopicOrPartition key, Ownership ownership) {
+    public Behavior<Object> create(TopicOrPartition key, LeaderEpoch leaderEpoch) {
       var name = new TopicName(key.topic());
       Behavior<?> entity =
           key.isTopic()
-              ? Topic.create(shared, name, ownership, Shards.this)
-              : PartitionEntity.create(shared, name, key.partition(), ownership, Shards.this);
+              ? Topic.create(shared, name, leaderEpoch, Shards.this)
+              : PartitionEntity.create(shared, name, key.partition(), leaderEpoch, Shards.this);
       return (Behavior<Object>) entity;
     }
 

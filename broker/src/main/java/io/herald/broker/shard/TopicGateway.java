@@ -121,8 +121,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
       isDeleted.set(true);
       report(new TopicsProtocol.Closed());
       return Behaviors.stopped();
-    } else if (message instanceof TopicProtocol.NotCreated refused && latest == null) {
-      report(new TopicsProtocol.NotCreated(refused.reason()));
+    } else if (message instanceof TopicProtocol.NotCreated rejected && latest == null) {
+      report(new TopicsProtocol.NotCreated(rejected.reason()));
       return Behaviors.stopped();
     }
     update(message);
@@ -145,11 +145,11 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private void update(Object message) {
     if (message instanceof TopicProtocol.Attached attached) {
       onAttached(attached);
-    } else if (message instanceof TopicProtocol.Refused refused) {
+    } else if (message instanceof TopicProtocol.Rejected rejected) {
       creation = Optional.empty(); // the client that wanted to create it was rejected
-      report(new TopicsProtocol.OpenRefused(refused.reason()));
-    } else if (message instanceof TopicProtocol.NotCreated refused) {
-      report(new TopicsProtocol.OpenRefused(refused.reason())); // consumers keep waiting
+      report(new TopicsProtocol.OpenRejected(rejected.reason()));
+    } else if (message instanceof TopicProtocol.NotCreated rejected) {
+      report(new TopicsProtocol.OpenRejected(rejected.reason())); // consumers keep waiting
     } else if (message instanceof Located located) {
       onLocated(located);
     } else if (message instanceof TopicEnded ended) {

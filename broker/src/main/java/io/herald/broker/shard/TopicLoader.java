@@ -15,10 +15,10 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.PartitionResults;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -370,8 +370,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     Consumer<StatusReply<PartitionResults>> next =
         reply -> {
           if (reply.isSuccess()
-              || (reply.getError() instanceof BrokerException refusal
-                  && refusal.reason() == BrokerException.Reason.TOPIC_NOT_FOUND)) {
+              || (reply.getError() instanceof BrokerException rejection
+                  && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND)) {
             var unused =
                 activity
                     .started(start.topic(), start.isDue())

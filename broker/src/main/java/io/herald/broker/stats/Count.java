@@ -92,7 +92,7 @@ public enum Count {
   /** The space that the topic's log takes in the archive. */
   ARCHIVED_BYTES("archived_bytes"),
   /** Messages rejected because there was no space or the store failed. */
-  REFUSED("rejected_count"),
+  REJECTED("rejected_count"),
   /**
    * The part of a topic's total of {@link #MESSAGES} that was published before its partitions moved
    * to this node. When it changes, the totals of the topic and its channels jump.

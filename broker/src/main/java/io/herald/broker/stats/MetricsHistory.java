@@ -5,8 +5,8 @@ import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

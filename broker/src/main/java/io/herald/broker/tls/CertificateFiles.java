@@ -1,6 +1,6 @@
 package io.herald.broker.tls;
 
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

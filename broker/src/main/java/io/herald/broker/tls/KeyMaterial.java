@@ -1,7 +1,7 @@
 package io.herald.broker.tls;
 
+import io.herald.common.tls.KeyPairs;
 import io.herald.config.TlsSettings;
-import io.herald.protocol.tls.KeyPairs;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.nio.file.Path;

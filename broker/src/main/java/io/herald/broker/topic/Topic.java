@@ -25,8 +25,8 @@ import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.topic.TopicLifecycle.Effect;
 import io.herald.broker.topic.TopicLifecycle.Stored;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
@@ -74,7 +74,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
      * @return the repaired state. After a failure, the caller must retry. A {@link BrokerException}
      *     means that clients should be rejected instead of waiting for the retry.
      */
-    CompletionStage<TopicState> repair(TopicName topic, TopicState stored, Ownership ownership);
+    CompletionStage<TopicState> repair(TopicName topic, TopicState stored, LeaderEpoch leaderEpoch);
 
     /**
      * Reports why a topic or partition cannot be read. An empty reason clears the report, after a
@@ -91,7 +91,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final TimerScheduler<Command> timers;
   private final TopicContext shared;
   private final TopicName name;
-  private final Ownership ownership;
+  private final LeaderEpoch leaderEpoch;
   private final Host host;
   private final KeptState<TopicEvent, TopicState> kept;
   private final TopicLifecycle lifecycle;
@@ -103,7 +103,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       TimerScheduler<Command> timers,
       TopicContext shared,
       TopicName name,
-      Ownership ownership,
+      LeaderEpoch leaderEpoch,
       Host host) {
     super(context);
     FairScheduler.chargeActorTo(name);
@@ -111,7 +111,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     this.timers = timers;
     this.shared = shared;
     this.name = name;
-    this.ownership = ownership;
+    this.leaderEpoch = leaderEpoch;
     this.host = host;
     Duration idleTimeout = IdleTimeout.of(context.getSystem());
     this.lifecycle = new TopicLifecycle(name, context.getSelf(), idleTimeout, new ThisNode());
@@ -128,21 +128,21 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
                 replies);
     this.kept =
         new KeptState<>(
-            context.spawn(keeper, "keeper", DispatcherSelector.sameAsParent()), ownership);
+            context.spawn(keeper, "keeper", DispatcherSelector.sameAsParent()), leaderEpoch);
   }
 
   /**
    * Creates the actor.
    *
-   * @param ownership this node's leadership of the shard; a write counts as stored only while the
+   * @param leaderEpoch this node's leadership of the shard; a write counts as stored only while the
    *     leadership is valid
    */
   public static Behavior<Command> create(
-      TopicContext shared, TopicName name, Ownership ownership, Host host) {
+      TopicContext shared, TopicName name, LeaderEpoch leaderEpoch, Host host) {
     return Behaviors.setup(
         context ->
             Behaviors.withTimers(
-                timers -> new Topic(context, timers, shared, name, ownership, host)));
+                timers -> new Topic(context, timers, shared, name, leaderEpoch, host)));
   }
 
   @Override
@@ -187,7 +187,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private void repair() {
     getContext()
         .pipeToSelf(
-            host.repair(name, kept.state(), ownership),
+            host.repair(name, kept.state(), leaderEpoch),
             (state, failure) -> new Resumed(() -> onRepaired(state, failure)));
   }
 
@@ -196,18 +196,18 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       apply(new TopicLifecycle.Loaded(kept.state(), state));
       return;
     }
-    if (BrokerException.unwrap(failure) instanceof BrokerException refusal) {
-      host.tell(new ShardHost.Discard(key(), command -> reject(command, refusal)));
+    if (BrokerException.unwrap(failure) instanceof BrokerException rejection) {
+      host.tell(new ShardHost.Discard(key(), command -> reject(command, rejection)));
     }
     timers.startSingleTimer(new Resumed(this::repair), RETRY_DELAY);
   }
 
   /** Rejects the commands that expect a reply. Other commands are dropped; their senders retry. */
-  private static void reject(NodeMessage command, BrokerException refusal) {
+  private static void reject(NodeMessage command, BrokerException rejection) {
     if (command instanceof Attach attach) {
-      attach.user().tell(new TopicProtocol.NotCreated(refusal.getMessage()));
+      attach.user().tell(new TopicProtocol.NotCreated(rejection.getMessage()));
     } else if (command instanceof TopicProtocol.Ask ask) {
-      ask.refuse(refusal);
+      ask.reject(rejection);
     }
   }
 
@@ -275,7 +275,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   }
 
   private void purge() {
-    LeadershipLostException.check(ownership); // the next leader may have re-created the topic
+    LeadershipLostException.check(leaderEpoch); // the next leader may have re-created the topic
     kept.stopKeeper();
     getContext()
         .pipeToSelf(
@@ -301,7 +301,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final class ThisNode implements TopicLifecycle.Node {
     @Override
     public boolean isLeader() {
-      return ownership.isValid();
+      return leaderEpoch.isValid();
     }
 
     @Override
@@ -320,8 +320,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
 
     @Override
-    public Optional<String> diskRefusal() {
-      return Optional.ofNullable(shared.reserve().refusal(key()));
+    public Optional<String> diskRejection() {
+      return Optional.ofNullable(shared.reserve().rejection(key()));
     }
 
     /**
@@ -342,7 +342,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       channels.stream()
           .filter(channel -> !channel.isEphemeral() || !running.contains(channel))
           .forEach(channel -> needed.put(channel, total));
-      return Optional.ofNullable(shared.heap().refusal(name, added, needed));
+      return Optional.ofNullable(shared.heap().rejection(name, added, needed));
     }
   }
 }

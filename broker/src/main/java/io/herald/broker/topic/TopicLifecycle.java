@@ -20,7 +20,7 @@ import io.herald.broker.api.TopicProtocol.NotCreated;
 import io.herald.broker.api.TopicProtocol.NotDescribed;
 import io.herald.broker.api.TopicProtocol.Notice;
 import io.herald.broker.api.TopicProtocol.PartitionIdle;
-import io.herald.broker.api.TopicProtocol.Refused;
+import io.herald.broker.api.TopicProtocol.Rejected;
 import io.herald.broker.api.TopicProtocol.Wake;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change.OpenChannels;
@@ -31,6 +31,7 @@ import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.request.TopicVersion;
+import io.herald.common.retry.Backoff;
 import io.herald.config.ChannelSettings;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.topic.SettingValues;
@@ -39,7 +40,6 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -131,7 +131,7 @@ final class TopicLifecycle {
     Optional<String> unavailableReason(int... partitions);
 
     /** Why the disk has no room for a new topic; empty if it has. */
-    Optional<String> diskRefusal();
+    Optional<String> diskRejection();
 
     /**
      * Reserves memory for the partitions in {@code spec} and the {@code channels} that the topic
@@ -261,7 +261,7 @@ final class TopicLifecycle {
   /** Returns the final effects after the actor has stopped, in whichever phase. */
   List<Effect> stopped() {
     if (write != null) {
-      write.caller().filter(ask -> !ask.request().isRetryable()).ifPresent(this::refuseUnconfirmed);
+      write.caller().filter(ask -> !ask.request().isRetryable()).ifPresent(this::rejectUnconfirmed);
     }
     changes.forEach(command -> effects.add(new Forward(command)));
     endCheck();
@@ -342,9 +342,9 @@ final class TopicLifecycle {
           .ifPresent(ask -> askPartitions(ask, true, !done.events().equals(TopicRequest.FENCE)));
       return;
     }
-    done.caller().ifPresent(this::refuseUnconfirmed);
+    done.caller().ifPresent(this::rejectUnconfirmed);
     if (phase == Phase.CREATING) {
-      tellGateways(new Refused("the topic could not be stored"));
+      tellGateways(new Rejected("the topic could not be stored"));
     }
     if (!isLeaving) {
       store(phase == Phase.OPEN ? List.of() : done.events(), Optional.empty());
@@ -422,7 +422,7 @@ final class TopicLifecycle {
       }
     } else if (phase == Phase.DELETING) { // the gateway retries after the deletion
       node.unavailableReason(indexes())
-          .ifPresent(reason -> effects.add(new Send<>(attach.user(), new Refused(reason))));
+          .ifPresent(reason -> effects.add(new Send<>(attach.user(), new Rejected(reason))));
     }
   }
 
@@ -449,10 +449,12 @@ final class TopicLifecycle {
 
   /** Checks disk space and reserves memory for a new topic. On failure, tells the gateways why. */
   private boolean hasRoom(Attach creator, List<TopicEvent> events) {
-    Optional<String> refusal =
-        node.diskRefusal().filter(any -> creator.needsSpace()).or(() -> reserve(events, Set.of()));
-    refusal.ifPresent(reason -> tellGateways(new NotCreated(reason)));
-    return refusal.isEmpty();
+    Optional<String> rejection =
+        node.diskRejection()
+            .filter(any -> creator.needsSpace())
+            .or(() -> reserve(events, Set.of()));
+    rejection.ifPresent(reason -> tellGateways(new NotCreated(reason)));
+    return rejection.isEmpty();
   }
 
   private Optional<String> reserve(List<TopicEvent> events, Set<ChannelName> opened) {
@@ -487,20 +489,20 @@ final class TopicLifecycle {
     reopen();
     try {
       if (!state.isLive()) {
-        refuse(ask, BrokerException.noTopic());
+        reject(ask, BrokerException.noTopic());
       } else if (write == null || (phase == Phase.OPEN && storesNothing(ask.request()))) {
         execute(ask);
       } else if (changes.size() < CHANGES_MAX) {
         changes.add(ask);
       } else {
-        refuse(
+        reject(
             ask, BrokerException.notStored("topic " + name + " has too many changes in progress"));
       }
-    } catch (BrokerException refusal) {
-      refuse(ask, refusal);
+    } catch (BrokerException rejection) {
+      reject(ask, rejection);
     } catch (RuntimeException bug) { // thrown by the request's code; nothing has changed yet
       effects.add(new Warn("failed to handle a request", bug));
-      refuse(ask, BrokerException.notStored("internal error; see the log of the topic's node"));
+      reject(ask, BrokerException.notStored("internal error; see the log of the topic's node"));
     }
   }
 
@@ -511,7 +513,7 @@ final class TopicLifecycle {
   private boolean storesNothing(TopicRequest request) {
     try {
       return request.events(state).isEmpty();
-    } catch (BrokerException refusal) {
+    } catch (BrokerException rejection) {
       return false; // the request may be valid after the write in progress
     }
   }
@@ -543,12 +545,12 @@ final class TopicLifecycle {
     // node cannot reach would keep accepting messages that the new channel would miss.
     boolean addsChannel =
         opened.stream().anyMatch(each -> !events.isEmpty() || state.origin(each).isPending());
-    Optional<String> refusal =
+    Optional<String> rejection =
         node.unavailableReason(
                 addsChannel ? spec.indexes() : ask.request().requiredPartitions(spec))
             .or(() -> reserve(events, opened));
-    if (refusal.isPresent()) {
-      refuse(ask, BrokerException.notStored(refusal.get()));
+    if (rejection.isPresent()) {
+      reject(ask, BrokerException.notStored(rejection.get()));
     } else if (events.isEmpty()) {
       askPartitions(ask, addsChannel, false);
     } else {
@@ -562,7 +564,7 @@ final class TopicLifecycle {
     List<Integer> partitions = new ArrayList<>();
     for (int index : request.partitionsIn(state.spec())) {
       if (!state.spec().has(index)) {
-        refuse(ask, BrokerException.noPartition(index, state.partitions()));
+        reject(ask, BrokerException.noPartition(index, state.partitions()));
         return;
       } else if (needsAll
           || node.unavailableReason(index).isEmpty()
@@ -579,13 +581,13 @@ final class TopicLifecycle {
     }
   }
 
-  private void refuseUnconfirmed(Ask ask) {
-    refuse(ask, BrokerException.unknown("the store has not confirmed the change"));
+  private void rejectUnconfirmed(Ask ask) {
+    reject(ask, BrokerException.unknown("the store has not confirmed the change"));
   }
 
-  private void refuse(Ask ask, BrokerException reason) {
+  private void reject(Ask ask, BrokerException reason) {
     effects.add(
-        new Send<>(ask.replyTo(), new PartitionReply.Refused(PartitionReply.TOPIC, reason)));
+        new Send<>(ask.replyTo(), new PartitionReply.Rejected(PartitionReply.TOPIC, reason)));
   }
 
   // ---- deletion

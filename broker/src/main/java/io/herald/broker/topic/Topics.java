@@ -28,7 +28,7 @@ import io.herald.broker.api.TopicsProtocol.FindSpec;
 import io.herald.broker.api.TopicsProtocol.FromGateway;
 import io.herald.broker.api.TopicsProtocol.NotCreated;
 import io.herald.broker.api.TopicsProtocol.Open;
-import io.herald.broker.api.TopicsProtocol.OpenRefused;
+import io.herald.broker.api.TopicsProtocol.OpenRejected;
 import io.herald.broker.api.TopicsProtocol.Opened;
 import io.herald.broker.api.TopicsProtocol.Prefetch;
 import io.herald.broker.api.TopicsProtocol.Publish;
@@ -51,9 +51,9 @@ import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.topic.TopicEntry.Phase;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.retry.LogLimit;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -110,11 +110,11 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   /**
    * A client request that needs an open topic. It ends with a call to {@code onOpen}, {@code
-   * onMissing} or {@code onRefused}, and only one of them.
+   * onMissing} or {@code onRejected}, and only one of them.
    */
   final class Caller {
     private final TopicName topic;
-    private final Consumer<BrokerException> onRefused;
+    private final Consumer<BrokerException> onRejected;
     private final long sinceTick = ticks;
     private Consumer<TopicEntry> onOpen;
     private Runnable onMissing;
@@ -125,10 +125,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     /** The partitions that the request needs; null if any partition will do. */
     private Function<TopicSpec, int[]> partitions;
 
-    private Caller(TopicName topic, Consumer<BrokerException> onRefused) {
+    private Caller(TopicName topic, Consumer<BrokerException> onRejected) {
       this.topic = topic;
-      this.onRefused = onRefused;
-      this.onMissing = () -> onRefused.accept(BrokerException.noTopic());
+      this.onRejected = onRejected;
+      this.onMissing = () -> onRejected.accept(BrokerException.noTopic());
     }
 
     private Caller creating(TopicSpec spec, boolean mayUseReserve) {
@@ -151,8 +151,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       return timeout.minus(TICK.multipliedBy(ticks - sinceTick));
     }
 
-    private void refuse(String reason) {
-      onRefused.accept(
+    private void reject(String reason) {
+      onRejected.accept(
           mayBeStored ? BrokerException.unknown(reason) : shared.directory().notOpen(reason));
     }
   }
@@ -275,9 +275,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
    */
   private void admit(Caller caller) {
     try {
-      Optional<String> refusal = refusal(caller, entries.get(caller.topic));
-      if (refusal.isPresent()) {
-        caller.refuse(refusal.get());
+      Optional<String> rejection = rejection(caller, entries.get(caller.topic));
+      if (rejection.isPresent()) {
+        caller.reject(rejection.get());
         return;
       }
       TopicEntry entry = entries.computeIfAbsent(caller.topic, any -> start(caller));
@@ -290,21 +290,21 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         }
         entry.waiting.add(caller);
       }
-    } catch (BrokerException refusal) {
-      caller.refuse(refusal.getMessage());
+    } catch (BrokerException rejection) {
+      caller.reject(rejection.getMessage());
     } catch (RuntimeException | AssertionError failure) { // only this caller is rejected
       getContext()
           .getLog()
           .error(
               "topic {}: rejected a request because of an internal error", caller.topic, failure);
-      caller.refuse("internal error; see the log of this node");
+      caller.reject("internal error; see the log of this node");
     }
   }
 
   /**
    * Why the request must be rejected; empty if it may proceed or wait. {@code entry} may be null.
    */
-  private Optional<String> refusal(Caller caller, TopicEntry entry) {
+  private Optional<String> rejection(Caller caller, TopicEntry entry) {
     TopicDirectory directory = shared.directory();
     if (isDraining) {
       return Optional.of(EXITING);
@@ -445,7 +445,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
               if (entry.spec.isOrdered() || !create.spec().isOrdered()) {
                 create.replyTo().tell(StatusReply.ack());
               } else {
-                caller.onRefused.accept(
+                caller.onRejected.accept(
                     new BrokerException(Reason.NOT_ORDERED, "the topic exists and is not ordered"));
               }
             });
@@ -512,7 +512,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     ReplyCollector.Sender sender =
         (replyTo, version) -> {
           if (ask.cancellation().isCanceled()) {
-            replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, Cancellation.error()));
+            replyTo.tell(new PartitionReply.Rejected(PartitionReply.TOPIC, Cancellation.error()));
           } else {
             var ifVersion = Optional.of(version).filter(any -> ask.request().isConditional());
             router.tell(ask.topic(), new TopicProtocol.Ask(ask.request(), replyTo, ifVersion));
@@ -563,7 +563,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private static boolean fits(Subscribe subscribe, TopicSpec spec) {
     if (subscribe.partition() >= spec.partitions()) {
       var missing = BrokerException.noPartition(subscribe.partition(), spec.partitions());
-      subscribe.consumer().connection().tell(new ConnectionMessage.Refused(missing));
+      subscribe.consumer().connection().tell(new ConnectionMessage.CommandFailed(missing));
       return false;
     } else if (!subscribe.reserve().test(spec.consumedWith(subscribe.partition()).length)) {
       reject(subscribe, "because this node is low on memory for consumers");
@@ -687,13 +687,13 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private void onReport(TopicName name, TopicEntry entry, TopicsProtocol.Report report) {
     if (report instanceof Closed) {
       onClosed(name, remove(name));
-    } else if (report instanceof NotCreated refused) {
-      var error = BrokerException.notStored(refused.reason());
-      remove(name).takeWaiting().forEach(caller -> caller.onRefused.accept(error));
+    } else if (report instanceof NotCreated rejected) {
+      var error = BrokerException.notStored(rejected.reason());
+      remove(name).takeWaiting().forEach(caller -> caller.onRejected.accept(error));
     } else if (report instanceof Opened opened) {
       onOpened(entry, opened.topic());
-    } else if (report instanceof OpenRefused refused) {
-      entry.takeWaiting().forEach(caller -> caller.refuse(refused.reason()));
+    } else if (report instanceof OpenRejected rejected) {
+      entry.takeWaiting().forEach(caller -> caller.reject(rejected.reason()));
     } else if (report instanceof Unavailable unavailable) {
       shared.directory().remove(name);
       entry.phase = Phase.OPENING;
@@ -761,7 +761,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
         .getLog()
         .error("topic {}: its gateway failed; the next client starts another", name);
     for (Caller caller : remove(name).takeWaiting()) {
-      caller.refuse("the topic has failed; see the log of this node");
+      caller.reject("the topic has failed; see the log of this node");
     }
   }
 

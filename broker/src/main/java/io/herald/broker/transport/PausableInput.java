@@ -17,7 +17,7 @@ import java.util.Deque;
 abstract class PausableInput extends ChannelDuplexHandler {
   private final Deque<ByteBuf> waiting = new ArrayDeque<>();
   private final ClientMemory memory = ClientMemory.ofThisProcess();
-  private boolean isRefused; // never reset: after a dropped chunk, the stream has a gap
+  private boolean isRejected; // never reset: after a dropped chunk, the stream has a gap
   private long waitingBytes;
   private long countedBytes; // the bytes currently charged to ClientMemory
   private boolean wanted;
@@ -31,8 +31,8 @@ abstract class PausableInput extends ChannelDuplexHandler {
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
     ByteBuf chunk = (ByteBuf) message;
-    isRefused = isRefused || memory.rejectsUnrequested(waitingBytes, chunk.readableBytes());
-    if (isRefused) {
+    isRejected = isRejected || memory.rejectsUnrequested(waitingBytes, chunk.readableBytes());
+    if (isRejected) {
       chunk.release();
       var unused = context.close();
     } else {

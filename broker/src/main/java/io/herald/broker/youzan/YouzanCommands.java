@@ -70,8 +70,8 @@ public final class YouzanCommands implements Administration {
       }
       requireAdmin(caller, sub.topic(), "a start position");
       return seek(sub);
-    } catch (BrokerException refusal) {
-      return CompletableFuture.failedStage(refusal);
+    } catch (BrokerException rejection) {
+      return CompletableFuture.failedStage(rejection);
     }
   }
 
@@ -105,8 +105,8 @@ public final class YouzanCommands implements Administration {
                         .isSet())
         .exceptionallyCompose(
             failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException refusal
-                        && refusal.reason() == Reason.TOPIC_NOT_FOUND
+                BrokerException.unwrap(failure) instanceof BrokerException rejection
+                        && rejection.reason() == Reason.TOPIC_NOT_FOUND
                     ? CompletableFuture.completedStage(false)
                     : CompletableFuture.failedStage(failure))
         .thenApply(
@@ -126,8 +126,8 @@ public final class YouzanCommands implements Administration {
         .thenApply(exists -> Done.getInstance())
         .exceptionallyCompose(
             failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException refusal
-                        && refusal.reason() == Reason.PARTITION_NOT_FOUND
+                BrokerException.unwrap(failure) instanceof BrokerException rejection
+                        && rejection.reason() == Reason.PARTITION_NOT_FOUND
                     ? broker
                         .expandTopic(create.topic(), count, false)
                         .thenApply(added -> Done.getInstance())

@@ -80,9 +80,9 @@ class DiskKeeperTest {
       reserve.keptBy(
           kit.spawn(
               DiskKeeper.create(reserve, new DiskStats(), () -> Map.of(partition.ref(), KEY))));
-      failToDeleteUntil(partition, () -> reserve.refusal(KEY) != null);
+      failToDeleteUntil(partition, () -> reserve.rejection(KEY) != null);
       free.set(12 * MIB);
-      failToDeleteUntil(partition, () -> reserve.refusal(KEY) == null);
+      failToDeleteUntil(partition, () -> reserve.rejection(KEY) == null);
     } finally {
       kit.shutdownTestKit();
     }
@@ -100,13 +100,13 @@ class DiskKeeperTest {
       reserve.keptBy(kit.spawn(DiskKeeper.create(reserve, new DiskStats(), here::get)));
       reserve.freeFor(partition, KEY);
 
-      Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.refusal(KEY) != null);
+      Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.rejection(KEY) != null);
       assertThat(waited).isGreaterThanOrEqualTo(DiskKeeper.MOVE_MAX);
       Await.until("it waits no longer", () -> !isWaiting.get());
-      assertThat(reserve.refusal(KEY)).contains("the disk is full");
+      assertThat(reserve.rejection(KEY)).contains("the disk is full");
 
       here.set(Map.of());
-      var unused = timeUntil(time, () -> reserve.refusal(KEY) == null);
+      var unused = timeUntil(time, () -> reserve.rejection(KEY) == null);
       assertThat(reserve.trouble()).contains("the disk is full");
       free.set(100 * MIB);
       unused = timeUntil(time, () -> reserve.trouble() == null);
@@ -158,13 +158,13 @@ class DiskKeeperTest {
           kit.spawn(DiskKeeper.create(reserve, new DiskStats(), () -> Map.of(partition, KEY))));
 
       other.isNeeded = true;
-      var unused = timeUntil(time, () -> reserve.refusal(KEY) != null);
-      assertThat(reserve.refusal(KEY)).startsWith("the disk of b:4550 is full: 1MiB free");
+      var unused = timeUntil(time, () -> reserve.rejection(KEY) != null);
+      assertThat(reserve.rejection(KEY)).startsWith("the disk of b:4550 is full: 1MiB free");
       assertThat(reserve.roomFor(KEY, MIB)).isEqualTo(DiskReserve.Room.NONE);
       assertThat(reserve.trouble()).as("consumers must still be sent here").isNull();
 
       other.isNeeded = false;
-      unused = timeUntil(time, () -> reserve.refusal(KEY) == null);
+      unused = timeUntil(time, () -> reserve.rejection(KEY) == null);
     } finally {
       kit.shutdownTestKit();
     }
@@ -211,7 +211,7 @@ class DiskKeeperTest {
       free.set(8 * MIB);
       node.until(() -> node.reserve.roomFor(KEY, 1) == Room.ENOUGH);
       assertThat(node.steps).containsExactly("delete");
-      assertThat(node.reserve.refusal(KEY)).isNull();
+      assertThat(node.reserve.rejection(KEY)).isNull();
     }
   }
 
@@ -224,8 +224,8 @@ class DiskKeeperTest {
       assertThat(node.steps).isEmpty();
 
       free.set(8 * MIB);
-      node.until(() -> node.reserve.refusal(KEY) != null || !node.steps.isEmpty());
-      assertThat(node.reserve.refusal(KEY)).isNull();
+      node.until(() -> node.reserve.rejection(KEY) != null || !node.steps.isEmpty());
+      assertThat(node.reserve.rejection(KEY)).isNull();
     }
   }
 
@@ -248,8 +248,8 @@ class DiskKeeperTest {
       node.check();
 
       assertThat(node.asked).containsExactly(0);
-      assertThat(node.reserve.refusal(key(0))).startsWith("the disk of 0 is full");
-      assertThat(node.reserve.refusal(key(1))).isNull();
+      assertThat(node.reserve.rejection(key(0))).startsWith("the disk of 0 is full");
+      assertThat(node.reserve.rejection(key(1))).isNull();
       assertThat(node.reserve.roomFor(key(1), MIB)).isEqualTo(Room.ENOUGH);
       assertThat(node.reserve.roomFor(key(0), MIB)).isEqualTo(Room.NONE);
       assertThat(node.reserve.copyBytesMax(key(1))).isEqualTo(50 * MIB);

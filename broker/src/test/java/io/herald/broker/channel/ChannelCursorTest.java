@@ -20,9 +20,9 @@ import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.keeper.StoreErrorLog;
-import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.RevocableEpoch;
 import io.herald.broker.request.StoredCursor;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
@@ -78,7 +78,7 @@ class ChannelCursorTest {
     private ChannelCursor cursor;
     private ChannelLedger ledger;
 
-    Life(long startOffset, long tail, Ownership ownership) {
+    Life(long startOffset, long tail, LeaderEpoch leaderEpoch) {
       actor =
           KIT.spawn(
               Behaviors.<ChannelProtocol.Command>setup(
@@ -94,7 +94,7 @@ class ChannelCursorTest {
                                     Duration.ofMillis(1),
                                     new CursorOpened(startOffset, 0),
                                     progress,
-                                    ownership);
+                                    leaderEpoch);
                             cursor.open(tail);
                             return Behaviors.receiveMessage(
                                 command -> {
@@ -298,21 +298,21 @@ class ChannelCursorTest {
   @Test
   void aFailedFirstWriteOfALeasedCursorIsRetried() {
     JOURNAL.failNextPersisted(id);
-    Life life = new Life(7, 100, new RevocableOwnership(5));
+    Life life = new Life(7, 100, new RevocableEpoch(5));
     assertThat(life.state()).isEqualTo(CursorState.startingAt(7));
     life.stop();
   }
 
   @Test
   void writesDoNotCountWhileTheLeaseIsInDoubt() {
-    RevocableOwnership ownership = new RevocableOwnership(5);
-    Life life = new Life(0, 100, ownership);
+    RevocableEpoch leaderEpoch = new RevocableEpoch(5);
+    Life life = new Life(0, 100, leaderEpoch);
     life.state();
-    ownership.valid(false);
+    leaderEpoch.valid(false);
     life.finishTo(10); // completes, because no valid write is possible now
     assertThat(life.progress.get()).isZero();
     assertThat(life.change(Life::write).isError()).isTrue();
-    ownership.valid(true);
+    leaderEpoch.valid(true);
     life.finishTo(20);
     assertThat(life.progress.get()).isEqualTo(20);
     life.stop();

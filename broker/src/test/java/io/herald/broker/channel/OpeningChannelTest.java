@@ -72,23 +72,23 @@ class OpeningChannelTest {
     }
   }
 
-  private void expectRefusals(int count, String reason) {
+  private void expectRejections(int count, String reason) {
     for (int n = 0; n < count; n++) {
-      PartitionReply.Refused refused =
-          replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
-      assertThat(refused.reason()).hasMessage(reason);
+      PartitionReply.Rejected rejected =
+          replyTo.expectMessageClass(PartitionReply.Rejected.class, TIMEOUT);
+      assertThat(rejected.reason()).hasMessage(reason);
     }
   }
 
   @Test
   void everyCallerGetsAReplyEvenIfTheStashOverflows() {
     ask(WAITING_MAX + 1);
-    expectRefusals(1, "channel c is starting and has too many requests");
+    expectRejections(1, "channel c is starting and has too many requests");
     TestConsumer consumer = new TestConsumer(world, "c", 60_000);
     channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
     consumer.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
     channel.tell(ChannelProtocol.Close.INSTANCE);
-    expectRefusals(WAITING_MAX, "channel c stopped before it finished opening");
+    expectRejections(WAITING_MAX, "channel c stopped before it finished opening");
   }
 
   @Test

@@ -53,7 +53,7 @@ class SettlementsTest {
     }
 
     @Override
-    public void refusedDelay() {
+    public void rejectedDelay() {
       events.add("rejected a delay");
     }
   }

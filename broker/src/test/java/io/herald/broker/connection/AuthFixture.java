@@ -85,7 +85,7 @@ abstract class AuthFixture {
     return client;
   }
 
-  static void isRefused(SessionFixture client, String... frames) {
+  static void isRejected(SessionFixture client, String... frames) {
     assertThat(client.frames()).containsExactly(frames);
     assertThat(client.session.isClosing()).isTrue();
     assertThat(client.session.wantsInput()).isFalse();

@@ -106,7 +106,7 @@ class AuthenticationRenewalTest extends AuthFixture {
     client.hear();
     assertThat(client.frames()).isEmpty();
     client.store(last);
-    isRefused(client, "OK", "E_AUTH_FAILED AUTH failed");
+    isRejected(client, "OK", "E_AUTH_FAILED AUTH failed");
   }
 
   @Test
@@ -117,7 +117,7 @@ class AuthenticationRenewalTest extends AuthFixture {
       server.responds(saying(200, answer));
       publishUntilItIsHeld(client);
       client.hear();
-      isRefused(client, "E_UNAUTHORIZED AUTH failed for PUB on \"orders\" \"\"");
+      isRejected(client, "E_UNAUTHORIZED AUTH failed for PUB on \"orders\" \"\"");
     }
   }
 }

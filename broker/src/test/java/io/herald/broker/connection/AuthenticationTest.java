@@ -32,7 +32,7 @@ class AuthenticationTest extends AuthFixture {
     SessionFixture client = authed();
     client.send(SessionFixture.pub("other", "x".repeat(100_000)).substring(0, 20));
     assertThat(client.memory.bytes()).isZero();
-    isRefused(client, "E_UNAUTHORIZED AUTH failed for PUB on \"other\" \"\"");
+    isRejected(client, "E_UNAUTHORIZED AUTH failed for PUB on \"other\" \"\"");
   }
 
   @Test
@@ -44,7 +44,7 @@ class AuthenticationTest extends AuthFixture {
     assertThat(client.frames()).containsExactly("OK");
     assertThat(client.stats.auth()).isEqualTo(ClientAuth.NONE);
     client.send(AUTH);
-    isRefused(client, "E_AUTH_DISABLED AUTH disabled");
+    isRejected(client, "E_AUTH_DISABLED AUTH disabled");
   }
 
   @Test
@@ -76,7 +76,7 @@ class AuthenticationTest extends AuthFixture {
         .isEqualTo("common_name=&remote_ip=10.1.2.3&secret=open+sesame&tls=false");
     assertThat(client.stats.auth()).isEqualTo(new ClientAuth(true, "ann", "http://ann"));
     client.send(AUTH);
-    isRefused(client, "E_INVALID AUTH already set");
+    isRejected(client, "E_INVALID AUTH already set");
   }
 
   @Test
@@ -88,7 +88,7 @@ class AuthenticationTest extends AuthFixture {
     assertThat(client.frames()).containsExactly(AUTHED);
     SessionFixture tooLong = session();
     tooLong.send(withBody("AUTH", longest + "s"));
-    isRefused(tooLong, "E_BAD_BODY AUTH body too big 65537 > 65536");
+    isRejected(tooLong, "E_BAD_BODY AUTH body too big 65537 > 65536");
     assertThat(server.requests()).hasSize(1);
   }
 
@@ -97,7 +97,7 @@ class AuthenticationTest extends AuthFixture {
   void commandsAreRejectedBeforeAuth(String command) {
     SessionFixture client = session().open("orders");
     client.send(command(command, "orders"), pub("orders", "behind"));
-    isRefused(client, "E_AUTH_FIRST AUTH required before " + command);
+    isRejected(client, "E_AUTH_FIRST AUTH required before " + command);
     assertThat(server.requests()).isEmpty();
   }
 
@@ -116,7 +116,7 @@ class AuthenticationTest extends AuthFixture {
     server.responds(saying(200, granting(60, "orders")));
     SessionFixture client = authed().open("orders", "other");
     client.send(command(command, "other"), pub("orders", "behind"));
-    isRefused(
+    isRejected(
         client, "E_UNAUTHORIZED AUTH failed for " + command + " on \"other\" \"" + channel + "\"");
   }
 
@@ -125,7 +125,7 @@ class AuthenticationTest extends AuthFixture {
     server.responds(saying(200, granting(60, "orders")));
     SessionFixture client = authed();
     client.send("SUB orders other\n");
-    isRefused(client, "E_UNAUTHORIZED AUTH failed for SUB on \"orders\" \"other\"");
+    isRejected(client, "E_UNAUTHORIZED AUTH failed for SUB on \"orders\" \"other\"");
     SessionFixture allowed = authed();
     allowed.send("SUB orders ch\n");
     TopicsProtocol.Subscribe subscribe =
@@ -139,7 +139,7 @@ class AuthenticationTest extends AuthFixture {
     SessionFixture client = session().open("orders");
     client.send(AUTH, pub("orders", "behind"));
     client.hear();
-    isRefused(client, "E_AUTH_FAILED AUTH failed");
+    isRejected(client, "E_AUTH_FAILED AUTH failed");
     assertThat(client.stats.auth()).isEqualTo(ClientAuth.NONE);
   }
 
@@ -149,7 +149,7 @@ class AuthenticationTest extends AuthFixture {
     SessionFixture client = session().open("orders");
     client.send(AUTH, pub("orders", "behind"));
     client.hear();
-    isRefused(client, "E_UNAUTHORIZED AUTH no authorizations found");
+    isRejected(client, "E_UNAUTHORIZED AUTH no authorizations found");
     assertThat(client.stats.auth().authed()).isFalse();
   }
 
@@ -205,7 +205,7 @@ class AuthenticationTest extends AuthFixture {
     client.store(bills);
     assertThat(client.frames()).isEmpty();
     client.store(orders);
-    isRefused(client, "OK", "OK", "E_UNAUTHORIZED AUTH failed for PUB on \"other\" \"\"");
+    isRejected(client, "OK", "OK", "E_UNAUTHORIZED AUTH failed for PUB on \"other\" \"\"");
   }
 
   @Test

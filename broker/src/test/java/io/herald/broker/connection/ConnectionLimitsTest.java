@@ -32,7 +32,7 @@ class ConnectionLimitsTest {
     assertThat(limits.enter(address(1))).contains(Reason.ADDRESS_LIMIT);
     assertThat(limits.enter(address(1))).contains(Reason.ADDRESS_LIMIT);
     assertThat(limits.enter(address(2))).isEmpty();
-    assertThat(limits.enter(address(3))).as("the refused take no room").isEmpty();
+    assertThat(limits.enter(address(3))).as("the rejected take no room").isEmpty();
     assertThat(counters.rejections().total(Reason.ADDRESS_LIMIT)).isEqualTo(2);
     limits.leave(address(1));
     assertThat(limits.enter(address(1))).isEmpty();

@@ -135,16 +135,16 @@ class NegotiatedSettingsTest {
 
   @Test
   void anInvalidFilterIsRejected() {
-    refuses("{\"type\":5}", "type must be 1 to 4");
-    refuses(
+    rejects("{\"type\":5}", "type must be 1 to 4");
+    rejects(
         "{\"type\":1,\"filter_ext_key\":\"a\"}",
         "filter_ext_key and filter_data must have 1 to 1024 characters");
-    refuses(
+    rejects(
         "{\"type\":4,\"filter_ext_key\":\"any\",\"filter_data_list\":[null]}",
         "filter_ext_key and filter_data must have 1 to 1024 characters");
-    refuses("{\"type\":4}", "filter_data_list must have 1 to 16 conditions");
+    rejects("{\"type\":4}", "filter_data_list must have 1 to 16 conditions");
     String list = "\"filter_data_list\":[{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]";
-    refuses("{\"type\":4," + list + "}", "filter_ext_key must be any or all");
+    rejects("{\"type\":4," + list + "}", "filter_ext_key must be any or all");
   }
 
   @Test
@@ -161,9 +161,9 @@ class NegotiatedSettingsTest {
     String tooLarge =
         "filter_data: too large; it may have 1024 characters and 1024 operators, with repetitions"
             + " expanded";
-    refuses(filter.formatted(2, "((a{1000}){1000}){1000}"), tooLarge);
-    refuses(filter.formatted(2, "(" + "a".repeat(1000) + "){5}"), tooLarge);
-    refuses(filter.formatted(3, "{".repeat(500) + "}".repeat(500)), tooLarge);
+    rejects(filter.formatted(2, "((a{1000}){1000}){1000}"), tooLarge);
+    rejects(filter.formatted(2, "(" + "a".repeat(1000) + "){5}"), tooLarge);
+    rejects(filter.formatted(3, "{".repeat(500) + "}".repeat(500)), tooLarge);
   }
 
   @Test
@@ -202,7 +202,7 @@ class NegotiatedSettingsTest {
     return identify(json.formatted(isExtended, filter)).validFilter();
   }
 
-  private static void refuses(String filter, String reason) {
+  private static void rejects(String filter, String reason) {
     assertThatThrownBy(() -> identify("{\"ext_filter\":" + filter + "}"))
         .hasMessage("E_BAD_BODY IDENTIFY ext_filter: " + reason);
   }

@@ -99,7 +99,7 @@ class ThrottleTest {
 
   @Test
   void aRejectionFollowsTheEarlierRepliesAndEndsTheConnection() {
-    limit("refuse");
+    limit("reject");
     client.open("t", "other").send(pub("t", "a"), pub("t", "b"), mpub("t", "c"), pub("other", "d"));
     Append allowed = client.append();
     assertThat(allowed.count()).isEqualTo(2);
@@ -116,7 +116,7 @@ class ThrottleTest {
 
   @Test
   void aPublishThatWaitsForItsTopicIsCountedOnce() {
-    limit("refuse");
+    limit("reject");
     client.send(mpub("t", "a", "b"));
     client.open("t").session.received(new TopicOpened(T));
     assertThat(client.append().count()).isEqualTo(2);

@@ -162,21 +162,21 @@ class PublishTrafficTest {
 
   @Test
   void aPublishLargerThanTheBurstPassesWholeAndDelaysTheNext() {
-    TopicTraffic topic = limit(node, "publish-rate=10", "when-limited=refuse");
+    TopicTraffic topic = limit(node, "publish-rate=10", "when-limited=reject");
     assertThat(publish(topic, "a", 1000).kind()).isEqualTo(Kind.ADMIT);
-    Verdict refusal = publish(topic, "b", 1000);
-    assertThat(refusal.reason())
+    Verdict rejection = publish(topic, "b", 1000);
+    assertThat(rejection.reason())
         .isEqualTo(
             "topic logs is over its publish limit (publish-rate=10, publish-limit-by=topic);"
                 + " nothing is stored, try again in 100 s");
-    now += 1000 * refusal.retryAfterSeconds();
+    now += 1000 * rejection.retryAfterSeconds();
     assertThat(publish(topic, "b", 1000).kind()).isEqualTo(Kind.ADMIT);
     assertThat(topic.counts()).isEqualTo(new Counts(0, 1000, 0));
   }
 
   @Test
   void theRestOfAPartlyStoredRequestIsCountedButNotRejected() {
-    TopicTraffic topic = limit(node, "publish-rate=10", "when-limited=refuse");
+    TopicTraffic topic = limit(node, "publish-rate=10", "when-limited=reject");
     publish(topic, "a", 100);
     assertThat(topic.admit(demand("a", 100, Headers.NONE), "h:1", Waiting.TOO_LATE))
         .isEqualTo(Verdict.ADMIT);
@@ -184,7 +184,7 @@ class PublishTrafficTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"wait", "refuse"})
+  @ValueSource(strings = {"wait", "reject"})
   void aSmallFirstPartDoesNotLetAnOversizedRequestThrough(String action) {
     TopicTraffic topic = limit(node, "publish-rate=100", "when-limited=" + action);
     List<Kind> rests = new ArrayList<>();
@@ -194,7 +194,7 @@ class PublishTrafficTest {
     }
     rests.add(topic.admit(demand("a", 5000, Headers.NONE), "h:1", Waiting.TOO_LATE).kind());
 
-    assertThat(rests).containsExactly(Kind.ADMIT, Kind.REFUSE, Kind.REFUSE, Kind.ADMIT);
+    assertThat(rests).containsExactly(Kind.ADMIT, Kind.REJECT, Kind.REJECT, Kind.ADMIT);
     assertThat(topic.admit(demand("b", 5000, Headers.NONE), "h:1", Waiting.ADMITTED).kind())
         .as("after its largest part")
         .isEqualTo(Kind.ADMIT);
@@ -247,11 +247,11 @@ class PublishTrafficTest {
 
   @ParameterizedTest
   @CsvSource({
-    "publish-rate=100, topic, refuse, 1000",
+    "publish-rate=100, topic, reject, 1000",
     "publish-rate=100, topic, wait, 100000",
     "publish-rate=100, topic, overflow, 1",
-    "publish-byte-rate=10000, topic, refuse, 300",
-    "publish-rate=100, header:tenant, refuse, 1000"
+    "publish-byte-rate=10000, topic, reject, 300",
+    "publish-rate=100, header:tenant, reject, 1000"
   })
   void publishersBelowTheirShareNeverPayForAFlood(
       String rate, String by, String action, int batch) {

@@ -30,10 +30,10 @@ class ChannelLeaseTest {
 
   @TempDir Path directory;
 
-  private final RevocableOwnership ownership = new RevocableOwnership(7);
+  private final RevocableEpoch leaderEpoch = new RevocableEpoch(7);
 
   private PartitionWorld world(String... flags) {
-    return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ownedBy(ownership);
+    return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ownedBy(leaderEpoch);
   }
 
   /**
@@ -46,9 +46,10 @@ class ChannelLeaseTest {
     world.open("other"); // stored after all the writes for opening c
   }
 
-  private static void expectRefusal(PartitionReply reply) {
-    assertThat(reply).isInstanceOf(PartitionReply.Refused.class);
-    assertThat(((PartitionReply.Refused) reply).reason()).hasMessageContaining("may no longer own");
+  private static void expectRejection(PartitionReply reply) {
+    assertThat(reply).isInstanceOf(PartitionReply.Rejected.class);
+    assertThat(((PartitionReply.Rejected) reply).reason())
+        .hasMessageContaining("may no longer own");
   }
 
   @Test
@@ -59,7 +60,7 @@ class ChannelLeaseTest {
       TestConsumer goes = world.subscribe("deleted", LONG);
       world.apply(new DeleteChannel(new ChannelName("deleted")));
       goes.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
-      ownership.valid(false);
+      leaderEpoch.valid(false);
       world.append(0, List.of("late"));
       stays.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     }
@@ -107,7 +108,7 @@ class ChannelLeaseTest {
       world.start(false, "c"); // seals the first segment
       world.publish("two");
       world.subscribe("c", LONG);
-      ownership.valid(false);
+      leaderEpoch.valid(false);
       TestProbe<DiskKeeper.Command> keeper = world.kit.createTestProbe();
       world.tell(
           new DiskKeeper.DiskLow(
@@ -132,11 +133,11 @@ class ChannelLeaseTest {
     try (PartitionWorld world = world()) {
       startWithChannel(world);
       world.publish("kept");
-      ownership.valid(false);
-      expectRefusal(world.ask(new PauseChannel(CHANNEL, true)));
-      expectRefusal(world.ask(new EmptyChannel(CHANNEL)));
-      expectRefusal(world.ask(new EmptyTopic()));
-      ownership.valid(true);
+      leaderEpoch.valid(false);
+      expectRejection(world.ask(new PauseChannel(CHANNEL, true)));
+      expectRejection(world.ask(new EmptyChannel(CHANNEL)));
+      expectRejection(world.ask(new EmptyTopic()));
+      leaderEpoch.valid(true);
       assertThat(world.subscribe("c", LONG).ready(5).consume(1)).containsExactly("kept");
     }
   }
@@ -147,9 +148,9 @@ class ChannelLeaseTest {
       startWithChannel(world);
       world.publish("waits");
       TestConsumer consumer = world.subscribe("c", LONG);
-      ownership.valid(false);
+      leaderEpoch.valid(false);
       consumer.ready(5).expectNothing();
-      ownership.valid(true);
+      leaderEpoch.valid(true);
       assertThat(consumer.consume(1)).containsExactly("waits");
     }
   }
@@ -161,10 +162,10 @@ class ChannelLeaseTest {
       world.publish("one", "two");
       TestConsumer consumer = world.subscribe("c", LONG).ready(5);
       List<TestConsumer.Received> both = List.of(consumer.next(), consumer.next());
-      ownership.valid(false);
+      leaderEpoch.valid(false);
       both.forEach(consumer::finish);
       consumer.expectNothing(); // longer than the interval between flushes
-      ownership.valid(true);
+      leaderEpoch.valid(true);
       world.drain();
       world.stop();
       world.start(false, "c");

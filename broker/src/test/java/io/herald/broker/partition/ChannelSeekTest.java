@@ -78,9 +78,9 @@ class ChannelSeekTest {
     return ((PartitionReply.Answered) reply).answer();
   }
 
-  private static BrokerException refusal(PartitionReply reply) {
-    assertThat(reply).isInstanceOf(PartitionReply.Refused.class);
-    return ((PartitionReply.Refused) reply).reason();
+  private static BrokerException rejection(PartitionReply reply) {
+    assertThat(reply).isInstanceOf(PartitionReply.Rejected.class);
+    return ((PartitionReply.Rejected) reply).reason();
   }
 
   private PartitionReply ask(String channel, long offset, boolean dryRun) {
@@ -285,9 +285,9 @@ class ChannelSeekTest {
   @Test
   void aSeekPastTheEndOrOnAMissingChannelIsRejected() {
     publish(0, 5);
-    assertThat(refusal(ask("c", first + 6, false)).reason()).isEqualTo(Reason.INVALID);
-    assertThat(refusal(ask("x", first, false)).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
-    assertThat(refusal(ask("x", first, true)).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
+    assertThat(rejection(ask("c", first + 6, false)).reason()).isEqualTo(Reason.INVALID);
+    assertThat(rejection(ask("x", first, false)).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
+    assertThat(rejection(ask("x", first, true)).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
     assertThat(seek(first + 5).end()).isEqualTo(first + 5);
   }
 
@@ -383,7 +383,7 @@ class ChannelSeekTest {
           assertThat(position(SeekTarget.BEGINNING).first()).isEqualTo(first + 2000);
           return Done.getInstance();
         });
-    BrokerException late = refusal(ask("c", first + 1999, false));
+    BrokerException late = rejection(ask("c", first + 1999, false));
     assertThat(late)
         .hasMessage(
             "this position has been deleted; partition 0 now starts at offset %d", first + 2000);
@@ -391,7 +391,7 @@ class ChannelSeekTest {
 
     world.apply(new CreateChannel(new ChannelName("oldest"), List.of(new PartitionOffset(0, 0))));
     var create = new CreateChannel(new ChannelName("late"), List.of(new PartitionOffset(0, first)));
-    assertThat(((PartitionReply.Refused) world.ask(create)).reason().reason())
+    assertThat(((PartitionReply.Rejected) world.ask(create)).reason().reason())
         .as("the channel exists")
         .isEqualTo(Reason.OUTCOME_UNKNOWN);
   }

@@ -139,7 +139,7 @@ class CompactionTest {
     var found = (PartitionReply.Answered) world.ask(new FindPosition(SeekTarget.BEGINNING, 0));
     var to =
         new Destination(0, ((FindPosition.Position) found.answer()).offset(), Direction.BACKWARD);
-    return world.ask(new SeekChannel(new ChannelName("c"), 0, List.of(to), DiscardPolicy.REFUSE));
+    return world.ask(new SeekChannel(new ChannelName("c"), 0, List.of(to), DiscardPolicy.REJECT));
   }
 
   /** The space can be freed, so no publish is rejected. */

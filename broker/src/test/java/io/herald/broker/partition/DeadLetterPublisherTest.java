@@ -126,7 +126,7 @@ class DeadLetterPublisherTest {
             .replyTo()
             .tell(StatusReply.error(BrokerException.unknown("too many topics")));
       }
-      caller.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
+      caller.expectMessageClass(PartitionReply.Rejected.class, TIMEOUT);
       assertThat(c.consume(1)).containsExactly("poison");
     }
   }
@@ -156,7 +156,7 @@ class DeadLetterPublisherTest {
             return answered.get() == null;
           },
           isCollected -> isCollected);
-      assertThat(last).isInstanceOf(PartitionReply.Refused.class);
+      assertThat(last).isInstanceOf(PartitionReply.Rejected.class);
     }
   }
 

@@ -101,7 +101,7 @@ class FailingJournalTest {
   @Test
   void anAppendThatIsNotStoredIsRejectedAndTheNextSucceeds() {
     PartitionWorld world = world(Limits.WIDE);
-    refusesOneAppend(world, () -> journal.failNextPersisted(world.id.segmentPersistenceId(1)));
+    rejectsOneAppend(world, () -> journal.failNextPersisted(world.id.segmentPersistenceId(1)));
   }
 
   @Test
@@ -209,7 +209,7 @@ class FailingJournalTest {
             id.startsWith("cursor|") ? StorageFailure.create() : ProcessingSuccess.getInstance());
     world.start(false, "c");
     assertThat(world.ask(new PauseChannel(new ChannelName("c"), true)))
-        .isInstanceOf(PartitionReply.Refused.class);
+        .isInstanceOf(PartitionReply.Rejected.class);
     assertThat(world.shared.stats().channelsLoaded()).isDone();
   }
 
@@ -226,7 +226,7 @@ class FailingJournalTest {
   @Test
   void aDirectlyWrittenAppendIsRejectedIfItIsNotStored(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
-      refusesOneAppend(world, world::failNextWrite);
+      rejectsOneAppend(world, world::failNextWrite);
     }
   }
 
@@ -235,7 +235,7 @@ class FailingJournalTest {
   void nothingIsWrittenToASegmentThatAFailedWriteMayStillClose() {
     PartitionWorld world =
         world(new Limits(1, 1 << 20, Duration.ofDays(1), 0), "--store=cassandra")
-            .ownedBy(new RevocableOwnership(7));
+            .ownedBy(new RevocableEpoch(7));
     world.start(false, "c");
     String manifest = world.id.manifestPersistenceId();
     List<List<Object>> failed = new CopyOnWriteArrayList<>();
@@ -267,8 +267,7 @@ class FailingJournalTest {
 
   @Test
   void theFirstSegmentIsOpenedOnceHoweverOftenTheStoreFails() {
-    PartitionWorld world =
-        world(Limits.WIDE, "--store=cassandra").ownedBy(new RevocableOwnership(7));
+    PartitionWorld world = world(Limits.WIDE, "--store=cassandra").ownedBy(new RevocableEpoch(7));
     AtomicInteger writes = new AtomicInteger();
     journal.withPolicy(
         (id, operation) ->
@@ -397,7 +396,7 @@ class FailingJournalTest {
         .count();
   }
 
-  private static void refusesOneAppend(PartitionWorld world, Runnable failNext) {
+  private static void rejectsOneAppend(PartitionWorld world, Runnable failNext) {
     world.start(false);
     world.open("c");
     TestConsumer c = world.subscribe("c", 60_000).ready(9);
@@ -417,7 +416,7 @@ class FailingJournalTest {
   @Test
   void aSegmentIsWrittenAgainAfterTheJournalHasRejectedAnEvent() {
     PartitionWorld world = world(Limits.WIDE);
-    refusesOneAppend(world, () -> journal.rejectNextPersisted(world.id.segmentPersistenceId(1)));
+    rejectsOneAppend(world, () -> journal.rejectNextPersisted(world.id.segmentPersistenceId(1)));
   }
 
   /** Otherwise they would hang for as long as Cassandra is unavailable. */
@@ -453,7 +452,7 @@ class FailingJournalTest {
     world.publish("held");
     journal.failNextNPersisted(world.id.manifestPersistenceId(), 1000);
     assertThat(world.ask(new CreateChannel(new ChannelName("c"), List.of())))
-        .isInstanceOf(PartitionReply.Refused.class);
+        .isInstanceOf(PartitionReply.Rejected.class);
     journal.resetPolicy();
     Await.until(
         "it opens without another request",

@@ -53,7 +53,7 @@ class FullDiskTest {
 
   private void fillDisk() {
     disk.free(5);
-    Await.until("publishes are rejected", () -> !world.shared.reserve().refusals().isEmpty());
+    Await.until("publishes are rejected", () -> !world.shared.reserve().rejections().isEmpty());
   }
 
   private void configure(Map<String, String> values) {

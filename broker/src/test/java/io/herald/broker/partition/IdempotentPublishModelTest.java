@@ -136,7 +136,7 @@ class IdempotentPublishModelTest {
         note(batch);
       }
       queue.reject("disk");
-      expectRefused();
+      expectRejected();
       recover();
     }
   }
@@ -185,7 +185,7 @@ class IdempotentPublishModelTest {
     assertThat(next).isEqualTo(batch.endOffset());
   }
 
-  private void expectRefused() {
+  private void expectRejected() {
     for (AppendReply reply : publisher.getAllReceived()) {
       assertThat(reply).isNotInstanceOf(AppendReply.Appended.class);
       unanswered.remove(reply.token());
@@ -223,7 +223,7 @@ class IdempotentPublishModelTest {
 
   private void crash() {
     queue.end("crash");
-    expectRefused();
+    expectRejected();
     recover();
   }
 

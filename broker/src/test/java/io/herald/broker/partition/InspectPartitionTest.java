@@ -324,7 +324,7 @@ class InspectPartitionTest {
         .isBeforeOrEqualTo(history.lastPublishedAt().orElseThrow());
     for (long offset : new long[] {0, history.firstOffset() - 1, history.endOffset()}) {
       PartitionReply reply = world.ask(new TraceMessage(MessageId.of(0, offset), 100));
-      assertThat(((PartitionReply.Refused) reply).reason().reason())
+      assertThat(((PartitionReply.Rejected) reply).reason().reason())
           .isEqualTo(Reason.MESSAGE_NOT_FOUND);
     }
   }
@@ -374,7 +374,7 @@ class InspectPartitionTest {
   void aMissingChannelCannotBeInspected() {
     start(Limits.WIDE);
     PartitionReply reply = world.ask(PeekChannel.all(C, PeekState.READY, 1, 1, Map.of()));
-    assertThat(((PartitionReply.Refused) reply).reason().reason())
+    assertThat(((PartitionReply.Rejected) reply).reason().reason())
         .isEqualTo(Reason.CHANNEL_NOT_FOUND);
     assertThat(ask(new CheckConsistency(), PartitionMessageCounts.class).channels()).isEmpty();
   }

@@ -99,10 +99,10 @@ class PartitionLimitsTest {
       world.open("c");
       publish(world, 0, 100);
       long token = world.append(0, List.of("too much"));
-      AppendReply.Rejected refused =
+      AppendReply.Rejected rejected =
           world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
-      assertThat(refused.token()).isEqualTo(token);
-      assertThat(refused.reason())
+      assertThat(rejected.token()).isEqualTo(token);
+      assertThat(rejected.reason())
           .matches("topic full is full: partition 0 has \\d+ bytes, its retention-bytes is 20000");
       assertThat(world.subscribe("c", LONG).ready(200).consume(100)).isEqualTo(bodies(0, 100));
       awaitStoredBytesBelow(world, 20_000);

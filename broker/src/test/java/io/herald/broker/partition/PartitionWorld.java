@@ -32,7 +32,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ChannelStats;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
@@ -92,7 +92,7 @@ public final class PartitionWorld implements AutoCloseable {
   private final TestProbe<TopicProtocol.Command> topic;
   private ActorRef<PartitionProtocol.Command> partition;
   private TopicState state = TopicState.NONE;
-  private Ownership ownership = SoleLeader.INSTANCE;
+  private LeaderEpoch leaderEpoch = SoleLeader.INSTANCE;
   private ActorRef<TopicProtocol.Command> toTopic; // the probe, without reports
   private volatile Set<ChannelName> absent = Set.of();
   private TopicListener listener = new TopicListener() {};
@@ -304,8 +304,8 @@ public final class PartitionWorld implements AutoCloseable {
             restoredMillis);
   }
 
-  public PartitionWorld ownedBy(Ownership owner) {
-    ownership = owner;
+  public PartitionWorld ownedBy(LeaderEpoch owner) {
+    leaderEpoch = owner;
     return this;
   }
 
@@ -339,7 +339,7 @@ public final class PartitionWorld implements AutoCloseable {
                   }
                   return Behaviors.same();
                 }));
-    partition = kit.spawn(TopicPartition.create(shared, id, described, ownership, toTopic));
+    partition = kit.spawn(TopicPartition.create(shared, id, described, leaderEpoch, toTopic));
     topic.expectMessage(TIMEOUT, new TopicProtocol.PartitionReady());
   }
 

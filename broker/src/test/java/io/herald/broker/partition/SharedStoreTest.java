@@ -97,7 +97,7 @@ class SharedStoreTest {
         directory, "shared", PartitionWorld.Limits.WIDE, "--store=cassandra");
   }
 
-  /** Appends to a segment as a former owner that has not yet noticed its loss of ownership. */
+  /** Appends to a segment as a former owner that has not yet noticed its loss of leadership. */
   private static void formerOwnerWrites(PartitionWorld world, long segment, String body) {
     TestProbe<PartitionProtocol.Command> replies = world.kit.createTestProbe();
     ActorRef<LogSegment.Write> former =

@@ -254,7 +254,7 @@ class TieringTest {
     Path lost =
         Files.createFile(any.resolveSibling((first() + MESSAGES + 10) + "-0123456789abcdef"));
     open(1);
-    world.ownedBy(new RevocableOwnership(0, world.id.incarnation() + 100)).start(false, "c");
+    world.ownedBy(new RevocableEpoch(0, world.id.incarnation() + 100)).start(false, "c");
     Await.until("the sweep", () -> Files.notExists(orphan));
     assertDeliversAll();
     assertThat(lost).exists();
@@ -319,9 +319,9 @@ class TieringTest {
     TestConsumer consumer = world.subscribe("c", LONG).ready(7);
     publish();
     Await.until("failures", () -> stats.failures(READ) > 1 && stats.failures(UPLOAD) > 0);
-    BrokerException refusal = ((PartitionReply.Refused) read()).reason();
-    assertThat(refusal.reason()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
-    assertThat(refusal).hasMessage("partition 0 cannot read from the archive: access denied");
+    BrokerException rejection = ((PartitionReply.Rejected) read()).reason();
+    assertThat(rejection.reason()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
+    assertThat(rejection).hasMessage("partition 0 cannot read from the archive: access denied");
     assertThat(world.ask(new DescribePartition())).isInstanceOf(PartitionReply.Answered.class);
     assertThat(world.ask(new FindPosition(SeekTarget.END, 0)))
         .isInstanceOf(PartitionReply.Answered.class);
@@ -403,7 +403,7 @@ class TieringTest {
     TestConsumer waiting = world.subscribe("c", LONG).ready(5);
     Await.until("failures", () -> world.shared.archive().stats().failures(READ) > 3);
     waiting.expectNothing();
-    assertThat(((PartitionReply.Refused) read()).reason()).hasMessageContaining("no --archive");
+    assertThat(((PartitionReply.Rejected) read()).reason()).hasMessageContaining("no --archive");
     world.drain();
 
     restartAs(1);
@@ -418,8 +418,8 @@ class TieringTest {
     return (LostMessages) ((PartitionReply.Answered) reply).answer();
   }
 
-  private BrokerException.Reason skipLostRefusal() {
-    return ((PartitionReply.Refused) world.ask(new SkipLost(DiscardPolicy.DRY_RUN, false)))
+  private BrokerException.Reason skipLostRejection() {
+    return ((PartitionReply.Rejected) world.ask(new SkipLost(DiscardPolicy.DRY_RUN, false)))
         .reason()
         .reason();
   }
@@ -539,12 +539,12 @@ class TieringTest {
       throws Exception {
     publishAndEvict();
     archive.isDown = true;
-    assertThat(skipLostRefusal()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
+    assertThat(skipLostRejection()).isEqualTo(BrokerException.Reason.NOT_AVAILABLE);
     assertThat(verify().archive().error()).contains("access denied");
 
     switchTo(other);
     Await.until("the report", () -> stats.error().orElse("").contains("a different archive"));
-    assertThat(skipLostRefusal()).isEqualTo(BrokerException.Reason.DIFFERENT_ARCHIVE);
+    assertThat(skipLostRejection()).isEqualTo(BrokerException.Reason.DIFFERENT_ARCHIVE);
     assertThat(verify().archive().differences().toString())
         .contains("it was uploaded to a different archive")
         .doesNotContain("no other copy");
@@ -642,7 +642,7 @@ class TieringTest {
     restartAs(1); // empties the cache
     archive.readsStart = new CompletableFuture<>();
     try {
-      assertThat(((PartitionReply.Refused) read()).reason())
+      assertThat(((PartitionReply.Rejected) read()).reason())
           .hasMessageContaining("cannot read from the archive: it has not responded");
     } finally {
       archive.readsStart.complete(Done.getInstance());

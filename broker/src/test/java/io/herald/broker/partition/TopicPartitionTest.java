@@ -356,7 +356,7 @@ class TopicPartitionTest {
   void aChangeIsNotConfirmedByAPartitionThatHasMissedIt() {
     PauseTopic pause = new PauseTopic(true);
     assertThat(world.askAt(world.store(pause).revision(), pause.inPartitions()))
-        .isInstanceOf(PartitionReply.Refused.class);
+        .isInstanceOf(PartitionReply.Rejected.class);
   }
 
   /** The state was held on another node during a failover. */
@@ -399,8 +399,9 @@ class TopicPartitionTest {
   private static void expectSuperseded(PartitionReply reply) {
     assertThat(reply)
         .isInstanceOfSatisfying(
-            PartitionReply.Refused.class,
-            refused -> assertThat(refused.reason()).hasMessageContaining("the topic has changed"));
+            PartitionReply.Rejected.class,
+            rejected ->
+                assertThat(rejected.reason()).hasMessageContaining("the topic has changed"));
   }
 
   @Test
@@ -458,8 +459,8 @@ class TopicPartitionTest {
   }
 
   private void expectNotFound(TopicRequest request) {
-    PartitionReply.Refused refused = (PartitionReply.Refused) world.ask(request);
-    assertThat(refused.reason().reason()).isEqualTo(BrokerException.Reason.CHANNEL_NOT_FOUND);
+    PartitionReply.Rejected rejected = (PartitionReply.Rejected) world.ask(request);
+    assertThat(rejected.reason().reason()).isEqualTo(BrokerException.Reason.CHANNEL_NOT_FOUND);
   }
 
   @Test
@@ -496,7 +497,7 @@ class TopicPartitionTest {
     TestProbe<PartitionReply> creator = world.send(create(C));
     world.tell(new PartitionProtocol.Delete(deleted.ref()));
 
-    assertThat(world.ask(new PauseTopic(true))).isInstanceOf(PartitionReply.Refused.class);
+    assertThat(world.ask(new PauseTopic(true))).isInstanceOf(PartitionReply.Rejected.class);
     creator.receiveMessage(TIMEOUT);
     deleted.expectMessage(TIMEOUT, Done.getInstance());
   }
@@ -514,7 +515,7 @@ class TopicPartitionTest {
     world.tell(new PartitionProtocol.Delete(deleted.ref()));
     for (int n = 0; n < 2; n++) { // either may have been quicker than the deletion
       assertThat(replyTo.receiveMessage(TIMEOUT))
-          .isInstanceOfAny(PartitionReply.Refused.class, PartitionReply.Answered.class);
+          .isInstanceOfAny(PartitionReply.Rejected.class, PartitionReply.Answered.class);
     }
     deleted.expectMessage(TIMEOUT, Done.getInstance());
   }
@@ -634,8 +635,8 @@ class TopicPartitionTest {
   void anUnknownChannelRejectsItsConsumer() {
     TestConsumer stray = new TestConsumer(world, "none", LONG);
     world.tell(new PartitionProtocol.Subscribe(new ChannelName("none"), 0, stray.consumer()));
-    ConnectionMessage refusal = stray.connection.receiveMessage(TIMEOUT);
-    assertThat(refusal).isInstanceOf(SubscribeFailed.class);
+    ConnectionMessage rejection = stray.connection.receiveMessage(TIMEOUT);
+    assertThat(rejection).isInstanceOf(SubscribeFailed.class);
   }
 
   @Test

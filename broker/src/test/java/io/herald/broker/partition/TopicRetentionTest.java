@@ -305,10 +305,10 @@ class TopicRetentionTest {
     publish(0, 100);
     configure("limit-bytes", "20000");
     long token = world.append(0, List.of("too much"));
-    AppendReply.Rejected refused =
+    AppendReply.Rejected rejected =
         world.publisher.expectMessageClass(AppendReply.Rejected.class, TIMEOUT);
-    assertThat(refused.token()).isEqualTo(token);
-    assertThat(refused.reason())
+    assertThat(rejected.token()).isEqualTo(token);
+    assertThat(rejected.reason())
         .matches("topic orders is full: partition 0 has \\d+ bytes, its limit-bytes is 20000");
     configure("limit-bytes", "1000000");
     publish(100, 101);
@@ -405,9 +405,9 @@ class TopicRetentionTest {
     SeekChannel seek =
         new SeekChannel(
             C, 0, List.of(new Destination(0, first, Direction.EITHER)), DiscardPolicy.CONFIRMED);
-    PartitionReply.Refused refused = (PartitionReply.Refused) world.ask(seek);
-    assertThat(refused.reason().reason()).isEqualTo(Reason.INVALID);
-    assertThat(refused.reason()).hasMessageContaining("partition 0 now starts at offset");
+    PartitionReply.Rejected rejected = (PartitionReply.Rejected) world.ask(seek);
+    assertThat(rejected.reason().reason()).isEqualTo(Reason.INVALID);
+    assertThat(rejected.reason()).hasMessageContaining("partition 0 now starts at offset");
   }
 
   @Test

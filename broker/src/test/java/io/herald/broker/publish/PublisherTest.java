@@ -69,11 +69,11 @@ class PublisherTest {
   @Test
   void aRejectionCarriesThePartitionsReason() {
     open();
-    CompletableFuture<Published> refused = publish("a");
+    CompletableFuture<Published> rejected = publish("a");
     Append append = partition.expectMessageClass(Append.class);
     append.replyTo().tell(new AppendReply.Rejected(append.token(), "the disk is full"));
 
-    assertThatThrownBy(() -> outcome(refused))
+    assertThatThrownBy(() -> outcome(rejected))
         .hasRootCauseInstanceOf(BrokerException.class)
         .hasMessageContaining("the disk is full")
         .extracting(failure -> ((BrokerException) failure.getCause()).reason())

@@ -12,7 +12,7 @@ import akka.pattern.StatusReply;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply.Answered;
 import io.herald.broker.request.PartitionReply.Expected;
-import io.herald.broker.request.PartitionReply.Refused;
+import io.herald.broker.request.PartitionReply.Rejected;
 import io.herald.broker.request.ReplyCollector.Retry;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,8 +27,8 @@ class ReplyCollectorTest {
     return new Answered(partition, Applied.INSTANCE);
   }
 
-  private static Refused refused(int partition, Reason reason) {
-    return new Refused(partition, new BrokerException(reason, reason + " in " + partition));
+  private static Rejected rejected(int partition, Reason reason) {
+    return new Rejected(partition, new BrokerException(reason, reason + " in " + partition));
   }
 
   /** The result of a query, which must arrive right after the last reply. */
@@ -73,14 +73,14 @@ class ReplyCollectorTest {
         Reason.NOT_STORED,
         collected(
             new Expected(List.of(0, 1, 2), false),
-            refused(2, Reason.NOT_AVAILABLE),
+            rejected(2, Reason.NOT_AVAILABLE),
             answered(0),
-            refused(1, Reason.NOT_STORED)));
+            rejected(1, Reason.NOT_STORED)));
   }
 
   @Test
   void aChannelIsFoundIfAnyPartitionHasIt() {
-    Refused first = refused(0, Reason.CHANNEL_NOT_FOUND);
+    Rejected first = rejected(0, Reason.CHANNEL_NOT_FOUND);
     assertThat(
             collected(new Expected(List.of(0, 1), false), first, answered(1))
                 .getValue()
@@ -88,15 +88,16 @@ class ReplyCollectorTest {
         .containsOnlyKeys(1);
     expectError(
         Reason.CHANNEL_NOT_FOUND,
-        collected(new Expected(List.of(0, 1), false), first, refused(1, Reason.CHANNEL_NOT_FOUND)));
+        collected(
+            new Expected(List.of(0, 1), false), first, rejected(1, Reason.CHANNEL_NOT_FOUND)));
     expectError(
         Reason.NOT_STORED,
-        collected(new Expected(List.of(0, 1), false), first, refused(1, Reason.NOT_STORED)));
+        collected(new Expected(List.of(0, 1), false), first, rejected(1, Reason.NOT_STORED)));
   }
 
   @Test
   void aPartitionThatSucceedsOnRetryDoesNotCountForAnother() {
-    Refused first = refused(0, Reason.CHANNEL_NOT_FOUND);
+    Rejected first = rejected(0, Reason.CHANNEL_NOT_FOUND);
     assertThat(
             collected(new Expected(List.of(0, 1), false), first, answered(0), first, answered(1))
                 .getValue()
@@ -107,13 +108,13 @@ class ReplyCollectorTest {
   @Test
   void aRejectionByTheTopicDoesNotWaitForPartitions() {
     expectError(
-        Reason.TOPIC_NOT_FOUND, collected(refused(PartitionReply.TOPIC, Reason.TOPIC_NOT_FOUND)));
+        Reason.TOPIC_NOT_FOUND, collected(rejected(PartitionReply.TOPIC, Reason.TOPIC_NOT_FOUND)));
   }
 
   /** A rejection would mean that nothing was stored. */
   @Test
   void aPartlyStoredChangeHasAnUnknownOutcome() {
-    Refused moving = refused(0, Reason.NOT_AVAILABLE);
+    Rejected moving = rejected(0, Reason.NOT_AVAILABLE);
     expectError(Reason.NOT_AVAILABLE, collected(true, new Expected(List.of(0), false), moving));
     expectError(Reason.OUTCOME_UNKNOWN, collected(true, new Expected(List.of(0), true), moving));
     expectError(
@@ -122,10 +123,10 @@ class ReplyCollectorTest {
     expectError(
         Reason.OUTCOME_UNKNOWN,
         collected(
-            true, new Expected(List.of(0, 1), false), refused(1, Reason.OUTCOME_UNKNOWN), moving));
+            true, new Expected(List.of(0, 1), false), rejected(1, Reason.OUTCOME_UNKNOWN), moving));
     expectError(
         Reason.INVALID,
-        collected(true, new Expected(List.of(0), true), refused(0, Reason.INVALID)));
+        collected(true, new Expected(List.of(0), true), rejected(0, Reason.INVALID)));
   }
 
   @Test
@@ -139,7 +140,7 @@ class ReplyCollectorTest {
                 // The replies are in the mailbox before the timer starts.
                 context.getSelf().tell(new Expected(List.of(0, 1, 2, 3), false));
                 context.getSelf().tell(answered(2));
-                context.getSelf().tell(refused(0, Reason.NOT_STORED));
+                context.getSelf().tell(rejected(0, Reason.NOT_STORED));
                 return ReplyCollector.create(false, Duration.ofSeconds(1), late.ref());
               }));
       Throwable error = late.receiveMessage(Duration.ofSeconds(20)).getError();
@@ -170,7 +171,7 @@ class ReplyCollectorTest {
                 Optional::empty,
                 answer.getRef()));
     collector.run(new PartitionReply.Outdated(new TopicVersion(7, 3)));
-    collector.run(refused(PartitionReply.TOPIC, Reason.NOT_AVAILABLE));
+    collector.run(rejected(PartitionReply.TOPIC, Reason.NOT_AVAILABLE));
 
     assertThat(sent).containsExactly(TopicVersion.UNKNOWN, new TopicVersion(7, 3));
     assertThat(((BrokerException) answer.receiveMessage().getError()).reason())
@@ -192,15 +193,15 @@ class ReplyCollectorTest {
                   Optional.of(new Retry(Duration.ofMillis(50), true)),
                   Optional::empty,
                   answer.ref()));
-      collector.tell(refused(PartitionReply.TOPIC, Reason.NOT_AVAILABLE)); // it is moving
+      collector.tell(rejected(PartitionReply.TOPIC, Reason.NOT_AVAILABLE)); // it is moving
       collector.tell(new Expected(List.of(0, 1), false));
       collector.tell(answered(1)); // partition 0 did not receive the request
       asked.receiveMessage(Duration.ofSeconds(20));
       ActorRef<PartitionReply> again = asked.receiveMessage(Duration.ofSeconds(20));
       again.tell(new Expected(List.of(0, 1), false));
       again.tell(answered(1));
-      again.tell(refused(0, Reason.NOT_AVAILABLE)); // it is also moving
-      again.tell(refused(0, Reason.OUTCOME_UNKNOWN));
+      again.tell(rejected(0, Reason.NOT_AVAILABLE)); // it is also moving
+      again.tell(rejected(0, Reason.OUTCOME_UNKNOWN));
       answer.expectNoMessage();
       again.tell(answered(0));
       assertThat(

@@ -41,7 +41,7 @@ class SeekRuleTest {
     assertThatThrownBy(() -> SeekRule.check(target, positions))
         .isInstanceOfSatisfying(
             BrokerException.class,
-            refusal -> assertThat(refusal.reason()).isEqualTo(BrokerException.Reason.INVALID))
+            rejection -> assertThat(rejection.reason()).isEqualTo(BrokerException.Reason.INVALID))
         .hasMessage(message);
   }
 

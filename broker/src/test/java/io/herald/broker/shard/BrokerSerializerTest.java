@@ -148,7 +148,7 @@ class BrokerSerializerTest {
     long seed = seed();
     Random random = new Random(seed);
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
-    int refused = 0;
+    int rejected = 0;
     int count = Volume.of(3_000, 20_000);
     for (int n = 0; n < count; n++) {
       Object message = messages.message(TYPES.get(random.nextInt(TYPES.size())));
@@ -159,10 +159,10 @@ class BrokerSerializerTest {
       try {
         serializer.fromBinary(bytes, serializer.manifest(message));
       } catch (NotSerializableException expected) {
-        refused++;
+        rejected++;
       }
     }
-    assertThat(refused).as("seed %d", seed).isBetween(count / 20, count - 1);
+    assertThat(rejected).as("seed %d", seed).isBetween(count / 20, count - 1);
   }
 
   @Test
@@ -259,7 +259,7 @@ class BrokerSerializerTest {
     for (int type : List.of(0x5a, 0x7a, 0x9a)) { // … two gigabytes of bytes, text or array
       byte[] bytes = Arrays.copyOf(map, map.length + 5);
       ByteBuffer.wrap(bytes, map.length, 5).put((byte) type).putInt(Integer.MAX_VALUE);
-      assertThatThrownBy(() -> serializer.fromBinary(bytes, "topic.Refused"))
+      assertThatThrownBy(() -> serializer.fromBinary(bytes, "topic.Rejected"))
           .isInstanceOf(NotSerializableException.class);
     }
   }
@@ -319,12 +319,12 @@ class BrokerSerializerTest {
 
   @Test
   void aRejectionKeepsItsReasonInsideAStatusReply() throws Exception {
-    StatusReply<Object> refusal =
+    StatusReply<Object> rejection =
         StatusReply.error(new BrokerException(Reason.CHANNEL_NOT_FOUND, "no such channel"));
     Serialization serialization = SerializationExtension.get(SYSTEM);
-    var akkas = (SerializerWithStringManifest) serialization.findSerializerFor(refusal);
+    var akkas = (SerializerWithStringManifest) serialization.findSerializerFor(rejection);
     Object arrived =
-        akkas.fromBinary(akkas.toBinary(refusal), Serializers.manifestFor(akkas, refusal));
+        akkas.fromBinary(akkas.toBinary(rejection), Serializers.manifestFor(akkas, rejection));
     Throwable error = ((StatusReply<?>) arrived).getError();
     assertThat(error).isInstanceOf(BrokerException.class).hasMessage("no such channel");
     assertThat(((BrokerException) error).reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);

@@ -112,7 +112,7 @@ class GoldenMessagesTest {
             new TopicProtocol.Ask(declare, KIT.system().deadLetters()),
             9),
         new PartitionReply.Answered(1, new HistoryRange(2, 3, Optional.of(TIME), Optional.empty())),
-        new PartitionReply.Refused(1, new BrokerException(BrokerException.Reason.INVALID, "why")),
+        new PartitionReply.Rejected(1, new BrokerException(BrokerException.Reason.INVALID, "why")),
         new HistoryPart(1, 2, 3, frame()),
         TopicProtocol.Gone.INSTANCE);
   }

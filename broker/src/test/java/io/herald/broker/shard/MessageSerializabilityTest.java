@@ -62,7 +62,7 @@ class MessageSerializabilityTest {
           "TopicLifecycle$Stored",
           "TopicLifecycle$Timer",
           "ConnectionMessage$Administered",
-          "ConnectionMessage$Refused",
+          "ConnectionMessage$CommandFailed",
           "ConnectionMessage$AuthAnswered",
           "ConnectionMessage$CallersReloaded",
           "ConnectionMessage$Drain",

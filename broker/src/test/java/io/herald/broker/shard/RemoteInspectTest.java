@@ -69,7 +69,7 @@ class RemoteInspectTest {
       assertThat(trace.channels().get(0).state()).isEqualTo(ChannelTrace.State.IN_FLIGHT);
       assertThat(trace.channels().get(0).clientId()).isEqualTo("test");
       PartitionReply none = ask(world, new TraceMessage(MessageId.of(0, first + 3), 0));
-      assertThat(((PartitionReply.Refused) none).reason().reason())
+      assertThat(((PartitionReply.Rejected) none).reason().reason())
           .isEqualTo(Reason.MESSAGE_NOT_FOUND);
       ChannelPeek peek =
           ask(world, PeekChannel.all(C, PeekState.READY, 9, 3, Map.of()), ChannelPeek.class);

@@ -84,8 +84,8 @@ class RemoteRequestTest {
 
   @Test
   void rejectionsKeepTheirReason() {
-    BrokerException refusal =
+    BrokerException rejection =
         (BrokerException) ask(new PauseChannel(new ChannelName("x"), true)).getError();
-    assertThat(refusal.reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
+    assertThat(rejection.reason()).isEqualTo(Reason.CHANNEL_NOT_FOUND);
   }
 }

@@ -35,7 +35,7 @@ import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.inspect.SkipLost;
 import io.herald.broker.inspect.UnblockKeys;
 import io.herald.broker.partition.PartitionActivity;
-import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.RevocableEpoch;
 import io.herald.broker.partition.SimulatedDisk;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.request.Applied;
@@ -255,7 +255,7 @@ class ShardedTopicsTest {
     disk.free(5);
     kit.spawn(DiskKeeper.create(shared.reserve(), shared.stats().disk(), Map::of));
     Await.until(
-        "the disk is full", () -> shared.reserve().refusal(TopicOrPartition.of(ORDERS)) != null);
+        "the disk is full", () -> shared.reserve().rejection(TopicOrPartition.of(ORDERS)) != null);
 
     StatusReply<Done> rejected =
         ask(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, spec, replyTo));
@@ -298,7 +298,7 @@ class ShardedTopicsTest {
   @Test
   void aRequestWaitsForTheNextElectionAfterOwnershipIsLost() {
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
-    leadership.ownership.lose();
+    leadership.leaderEpoch.lose();
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
     TestProbe<PartitionReply> replies = kit.createTestProbe();
     shards.tell(
@@ -347,11 +347,11 @@ class ShardedTopicsTest {
   @Test
   void aPartitionRestartsInTheSameEpochAfterALateLeaseRenewal() {
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
-    leadership.ownership.valid(false);
+    leadership.leaderEpoch.valid(false);
     assertThat(tryPublish("unconfirmed").isSuccess()).isFalse();
     Await.until("the partition has stopped", () -> shards.partitions() == 0);
 
-    leadership.ownership.valid(true);
+    leadership.leaderEpoch.valid(true);
     Await.until("the partition accepts messages", () -> tryPublish("again").isSuccess());
   }
 
@@ -380,8 +380,8 @@ class ShardedTopicsTest {
             new EmptyTopic(),
             new EmptyChannel(ARCHIVE),
             new EmptyChannel(ephemeral),
-            new SeekChannel(ARCHIVE, 0, List.of(rewind), DiscardPolicy.REFUSE),
-            new SkipLost(DiscardPolicy.REFUSE, false),
+            new SeekChannel(ARCHIVE, 0, List.of(rewind), DiscardPolicy.REJECT),
+            new SkipLost(DiscardPolicy.REJECT, false),
             new UnblockKeys(ARCHIVE, MessageId.NONE, false),
             new PauseChannel(ARCHIVE, true),
             new DeleteChannel(ephemeral),
@@ -514,9 +514,9 @@ class ShardedTopicsTest {
     PartitionProtocol.Ask ask =
         new PartitionProtocol.Ask(new EmptyChannel(ARCHIVE), 0, replyTo.ref());
     shards.tell(new PartitionId(ORDERS, 1, 0), ask);
-    PartitionReply.Refused refused =
-        replyTo.expectMessageClass(PartitionReply.Refused.class, TIMEOUT);
-    assertThat(refused.reason().reason()).isEqualTo(Reason.NOT_AVAILABLE);
+    PartitionReply.Rejected rejected =
+        replyTo.expectMessageClass(PartitionReply.Rejected.class, TIMEOUT);
+    assertThat(rejected.reason().reason()).isEqualTo(Reason.NOT_AVAILABLE);
   }
 
   @Test
@@ -599,7 +599,7 @@ class ShardedTopicsTest {
   }
 
   private ActorRef<PartitionEntity.Command> spawnPartition() {
-    return kit.spawn(PartitionEntity.create(shared, ORDERS, 0, leadership.ownership, shards));
+    return kit.spawn(PartitionEntity.create(shared, ORDERS, 0, leadership.leaderEpoch, shards));
   }
 
   private static TopicProtocol.Described described(long incarnation, boolean isLive) {
@@ -890,7 +890,7 @@ class ShardedTopicsTest {
    */
   private static final class ManualLeadership implements Leadership {
     private Listener listener;
-    private RevocableOwnership ownership;
+    private RevocableEpoch leaderEpoch;
     private long epoch = 1L << 40;
     private volatile int count = 1;
     private final Set<Integer> unavailable = ConcurrentHashMap.newKeySet();
@@ -907,8 +907,8 @@ class ShardedTopicsTest {
 
     void elect(int shard, long recoveredMillis) {
       unavailable.remove(shard);
-      ownership = new RevocableOwnership(++epoch, recoveredMillis);
-      listener.elected(shard, ownership);
+      leaderEpoch = new RevocableEpoch(++epoch, recoveredMillis);
+      listener.elected(shard, leaderEpoch);
     }
 
     void split() {
@@ -981,7 +981,7 @@ class ShardedTopicsTest {
       }
       replies.receiveMessage(TIMEOUT); // the other changes are still in progress
       if (random.nextInt(3) == 0) {
-        leadership.ownership.valid(false);
+        leadership.leaderEpoch.valid(false);
         leadership.resign().toCompletableFuture().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         leadership.elect();
       }

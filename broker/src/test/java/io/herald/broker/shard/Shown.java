@@ -49,8 +49,8 @@ final class Shown {
           stats.auth().toString(),
           stats.transport().toString(),
           stats.phase().toString());
-    } else if (value instanceof BrokerException refusal) {
-      return refusal.reason() + " " + refusal.getMessage();
+    } else if (value instanceof BrokerException rejection) {
+      return rejection.reason() + " " + rejection.getMessage();
     } else if (value instanceof Collection<?> all) {
       List<String> shown = new ArrayList<>();
       for (Object each : all) {

@@ -39,7 +39,7 @@ class TopicLoaderTest {
 
     void isGone() {
       BrokerException gone = new BrokerException(Reason.TOPIC_NOT_FOUND, "no such topic");
-      replyTo.tell(new PartitionReply.Refused(PartitionReply.TOPIC, gone));
+      replyTo.tell(new PartitionReply.Rejected(PartitionReply.TOPIC, gone));
     }
   }
 
@@ -159,7 +159,8 @@ class TopicLoaderTest {
         .receiveMessage(TIMEOUT)
         .replyTo()
         .tell(
-            new PartitionReply.Refused(PartitionReply.TOPIC, BrokerException.notStored("not now")));
+            new PartitionReply.Rejected(
+                PartitionReply.TOPIC, BrokerException.notStored("not now")));
     assertThat(loaded).succeedsWithin(TIMEOUT);
     assertThat(probe.receiveMessage(TIMEOUT).topic().value()).isEqualTo("t7");
   }

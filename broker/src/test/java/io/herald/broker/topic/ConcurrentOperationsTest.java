@@ -168,7 +168,7 @@ class ConcurrentOperationsTest {
         List.of(
             new MoveChannel.Destination(0, ends().get(0).offset(), MoveChannel.Direction.EITHER));
     send(to -> expansion(2, to)).receiveMessage(TIMEOUT);
-    var seek = new SeekChannel(CHANNELS.get(0), -1, old, DiscardPolicy.REFUSE);
+    var seek = new SeekChannel(CHANNELS.get(0), -1, old, DiscardPolicy.REJECT);
     assertThat(
             send(to -> new TopicsProtocol.Ask(TOPIC, seek, to.narrow()))
                 .receiveMessage(TIMEOUT)
@@ -240,8 +240,9 @@ class ConcurrentOperationsTest {
           var filler = new ChannelName("filler"); // fills the budget for a few seconds
           long granted = 0;
           for (long more = 1 << 20; more > 0; more /= 2) {
-            String refusal = world.shared.heap().refusal(TOPIC, 0, Map.of(filler, granted + more));
-            granted += refusal == null ? more : 0;
+            String rejection =
+                world.shared.heap().rejection(TOPIC, 0, Map.of(filler, granted + more));
+            granted += rejection == null ? more : 0;
           }
           var channel = new ChannelName("c" + consumers + "#ephemeral");
           return send(to -> new TopicsProtocol.Resubscribe(TOPIC, channel, 0, subscriber(to)))

@@ -9,9 +9,9 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.RevocableEpoch;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -34,17 +34,17 @@ class DeposedTopicTest {
   @Test
   void aDeletionDoesNotPurgeTheTopicAfterTheLeaseHasExpired(@TempDir Path directory) {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {
-      var ownership = new RevocableOwnership(7);
+      var leaderEpoch = new RevocableEpoch(7);
       TestProbe<Object> sent = world.kit.createTestProbe();
       ActorRef<TopicProtocol.Command> topic =
           world.kit.spawn(
               LeadershipLostException.expectedBy(
                   Topic.create(
-                      world.shared, world.id.topic(), ownership, new Deleted(sent.ref()))));
+                      world.shared, world.id.topic(), leaderEpoch, new Deleted(sent.ref()))));
       sent.expectMessageClass(ShardHost.Resume.class, TIMEOUT);
       TopicState state = sent.expectMessageClass(PartitionProtocol.Converge.class, TIMEOUT).topic();
 
-      ownership.lose();
+      leaderEpoch.lose();
       topic.tell(new TopicProtocol.Converged(0, state.incarnation(), state.revision(), Set.of()));
       topic.tell(new TopicLifecycle.Held(1));
       sent.expectTerminated(topic, TIMEOUT);
@@ -66,7 +66,7 @@ class DeposedTopicTest {
     }
 
     @Override
-    public CompletionStage<TopicState> repair(TopicName topic, TopicState stored, Ownership any) {
+    public CompletionStage<TopicState> repair(TopicName topic, TopicState stored, LeaderEpoch any) {
       return CompletableFuture.completedStage(
           stored
               .apply(new TopicEvent.TopicCreated(1, TopicSpec.of(1)))

@@ -115,7 +115,7 @@ class FailingRequestTest {
     assertThat(reply.isSuccess()).as("published to %s: %s", topic, reply).isTrue();
   }
 
-  private Reason refusal(TopicRequest broken) {
+  private Reason rejection(TopicRequest broken) {
     StatusReply<PartitionResults> reply = ask(to -> new TopicsProtocol.Ask(ORDERS, broken, to));
     assertThat(reply.getError()).hasMessageContaining("see the log");
     return ((BrokerException) reply.getError()).reason();
@@ -125,7 +125,7 @@ class FailingRequestTest {
   void aFailedTopicRestartsWithoutClientsAndIsNeverReportedMissing() {
     publish(ORDERS);
     Object before = world.shared.directory().find(ORDERS);
-    assertThat(refusal(new InPartition(true))).isEqualTo(Reason.OUTCOME_UNKNOWN);
+    assertThat(rejection(new InPartition(true))).isEqualTo(Reason.OUTCOME_UNKNOWN);
     Await.until("the topic has stopped", () -> world.shared.directory().find(ORDERS) != before);
     StatusReply<PartitionResults> reply =
         ask(to -> new TopicsProtocol.Ask(ORDERS, new PartitionRequest.AwaitPartition(0), to));
@@ -142,11 +142,11 @@ class FailingRequestTest {
     StatusReply<PartitionResults> opened =
         ask(to -> new TopicsProtocol.Ask(ORDERS, new CreateChannel(ARCHIVE, List.of()), to));
     assertThat(opened.isSuccess()).isTrue();
-    assertThat(refusal(new InTopic(true))).isEqualTo(Reason.NOT_STORED);
+    assertThat(rejection(new InTopic(true))).isEqualTo(Reason.NOT_STORED);
     for (boolean isChange : new boolean[] {false, true}) {
       for (TopicRequest broken : List.of(new InPartition(isChange), new InChannel(isChange))) {
         Object before = world.shared.directory().find(ORDERS);
-        assertThat(refusal(broken))
+        assertThat(rejection(broken))
             .as("%s", broken)
             .isEqualTo(isChange ? Reason.OUTCOME_UNKNOWN : Reason.NOT_AVAILABLE);
         publish(OTHERS);

@@ -18,7 +18,7 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.partition.RevocableOwnership;
+import io.herald.broker.partition.RevocableEpoch;
 import io.herald.broker.partition.SimulatedDisk;
 import io.herald.broker.partition.TestConsumer;
 import io.herald.broker.request.Change.EmptyChannel;
@@ -226,7 +226,7 @@ class PassivationTest {
     awaitIdle();
     assertThat(leadership.listener.resigned(0)).succeedsWithin(TIMEOUT);
     overdrawBudget();
-    leadership.listener.elected(0, new RevocableOwnership(2));
+    leadership.listener.elected(0, new RevocableEpoch(2));
     Await.until("it is idle again", () -> world.shared.activity().idle().size() == 2);
     assertThat(count(Count.DEPTH)).isOne();
   }
@@ -238,7 +238,7 @@ class PassivationTest {
     }
     world.shared.heap().release(name); // its grant would expire within seconds
     world.shared.heap().count(System.nanoTime());
-    assertThat(world.shared.heap().refusal(new TopicName("new"), 1, Map.of())).isNotNull();
+    assertThat(world.shared.heap().rejection(new TopicName("new"), 1, Map.of())).isNotNull();
   }
 
   /** Each operation starts at a random moment of a passivation. */
@@ -275,7 +275,7 @@ class PassivationTest {
     assertThat(leadership.listener.resigned(0)).succeedsWithin(TIMEOUT);
     assertThat(world.shared.stats().topics()).isEmpty();
     assertThat(shards.partitions()).isZero();
-    leadership.listener.elected(0, new RevocableOwnership(2));
+    leadership.listener.elected(0, new RevocableEpoch(2));
     Await.until("it is idle again", () -> world.shared.activity().idle().size() == 2);
     assertThat(count(Count.DEPTH)).isOne();
   }
@@ -356,7 +356,7 @@ class PassivationTest {
     @Override
     public void listen(Listener only) {
       listener = only;
-      only.elected(0, new RevocableOwnership(1));
+      only.elected(0, new RevocableEpoch(1));
     }
 
     @Override

@@ -435,7 +435,7 @@ class TopicLifecycleTest {
     }
 
     @Override
-    public Optional<String> diskRefusal() {
+    public Optional<String> diskRejection() {
       return Optional.of("full").filter(any -> fails());
     }
 

@@ -452,7 +452,7 @@ class TopicsModelTest {
 
     private void open(int dice) {
       if (dice < 12) {
-        tell("is refused", new TopicsProtocol.OpenRefused("no space"));
+        tell("is rejected", new TopicsProtocol.OpenRejected("no space"));
       } else {
         isOpen = true;
         store.put(name, Stored.YES);

@@ -2,7 +2,7 @@ package io.herald.junit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;

@@ -3,7 +3,7 @@ package io.herald.spring;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import io.herald.spring.NsqFailureAnalyzer.InvalidPropertyException;
 import java.io.IOException;
 import java.time.Duration;

@@ -106,11 +106,11 @@ public interface Leadership {
    */
   interface Listener {
     /** This node leads the shard, and can read everything that earlier leaders have stored. */
-    void elected(int shard, Ownership ownership);
+    void elected(int shard, LeaderEpoch leaderEpoch);
 
     /**
      * This node must stop the shard's topics and partitions. In a planned transfer, the {@code
-     * Ownership} stays valid so that they can flush their cursors, until the returned stage
+     * LeaderEpoch} stays valid so that they can flush their cursors, until the returned stage
      * completes or the transfer's deadline passes. In any other case, it is already invalid.
      *
      * @return completes when the topics and partitions have stopped; never fails

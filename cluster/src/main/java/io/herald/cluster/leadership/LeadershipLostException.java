@@ -20,9 +20,9 @@ public final class LeadershipLostException extends RuntimeException {
         false); // expected, so a stack trace is useless
   }
 
-  /** Throws unless the ownership is valid now. */
-  public static void check(Ownership ownership) {
-    if (!ownership.isValid()) {
+  /** Throws unless the leadership is valid now. */
+  public static void check(LeaderEpoch leaderEpoch) {
+    if (!leaderEpoch.isValid()) {
       throw new LeadershipLostException();
     }
   }

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * The leadership of the embedded store: one shard, led by the node that locked the data directory.
  */
-public enum SoleLeader implements Leadership, Ownership {
+public enum SoleLeader implements Leadership, LeaderEpoch {
   INSTANCE;
 
   @Override

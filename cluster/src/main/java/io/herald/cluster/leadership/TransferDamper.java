@@ -1,7 +1,7 @@
 package io.herald.cluster.leadership;
 
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;

@@ -1,14 +1,14 @@
 package io.herald.cluster.lease;
 
 import akka.Done;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.ShardMap.Lease;
 import io.herald.cluster.lease.ShardMap.Status;
+import io.herald.common.retry.Backoff;
 import io.herald.config.Endpoint;
-import io.herald.protocol.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -521,8 +521,8 @@ public final class LeaseLeadership implements Leadership {
         });
   }
 
-  /** Ownership that lasts as long as the node's session, unless it is ended earlier. */
-  private static final class HeldLease implements Ownership {
+  /** A leader epoch that lasts as long as the node's session, unless it is ended earlier. */
+  private static final class HeldLease implements LeaderEpoch {
     private final Sessions.Session session;
     private final long epoch;
     private final CompletableFuture<Done> moved = new CompletableFuture<>();

@@ -2,9 +2,9 @@ package io.herald.cluster.membership;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.common.text.GoDuration;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
-import io.herald.protocol.text.GoDuration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;

@@ -61,14 +61,14 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
   /**
    * A Raft group.
    *
-   * @param holdsMessages false for the metadata group
+   * @param hasMessages false for the metadata group
    * @param bytes the approximate size of one replica
    * @param problem why the group is unavailable for longer than an election takes, which replicas
    *     survive, and how to fix it
    */
   public record Group(
       int number,
-      boolean holdsMessages,
+      boolean hasMessages,
       Optional<String> leader,
       List<Replica> replicas,
       long bytes,

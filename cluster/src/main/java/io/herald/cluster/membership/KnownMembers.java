@@ -2,9 +2,9 @@ package io.herald.cluster.membership;
 
 import io.herald.cluster.membership.ClusterView.NodeProfile;
 import io.herald.cluster.node.NodeId;
+import io.herald.common.file.FileStatus;
 import io.herald.config.Endpoint;
 import io.herald.config.NodeSettings;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.CharacterCodingException;

@@ -47,7 +47,7 @@ final class Peer {
 
   private Peers.Greeting greeting; // the latest; null if the peer has not responded since startup
   private boolean isListed;
-  private boolean isRefused;
+  private boolean isRejected;
   private boolean hasLeft;
   private long heardAt;
   private long gapNanos;
@@ -186,7 +186,7 @@ final class Peer {
     }
     heardAt = at;
     isListed = true;
-    isRefused = false;
+    isRejected = false;
     hasLeft = false;
     return isNew;
   }
@@ -203,18 +203,18 @@ final class Peer {
    * Records a greeting with mismatched settings; returns whether it is the first from this
    * incarnation.
    */
-  boolean refused(Peers.Greeting now, long at) {
-    boolean isNews = !isRefused || !greeting.from().equals(now.from());
+  boolean rejected(Peers.Greeting now, long at) {
+    boolean isNews = !isRejected || !greeting.from().equals(now.from());
     greeting = now;
     heardAt = at;
     isListed = false;
-    isRefused = true;
+    isRejected = true;
     return isNews;
   }
 
   /** Whether the peer's last greeting was rejected. */
-  boolean isRefused() {
-    return isRefused;
+  boolean isRejected() {
+    return isRejected;
   }
 
   /** Records a graceful shutdown. */

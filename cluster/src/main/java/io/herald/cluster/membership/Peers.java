@@ -12,12 +12,12 @@ import io.herald.cluster.membership.ClusterView.Member;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeId;
 import io.herald.cluster.node.NodeMessage;
+import io.herald.common.text.GoDuration;
 import io.herald.config.ClusterSettings;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
-import io.herald.protocol.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -58,7 +58,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
   static final String NAME = "herald-peers";
 
-  private static final String REFUSED =
+  private static final String REJECTED =
       "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
 
   /** For this long after a membership change, the gossip rules run at the faster tick rate. */
@@ -317,10 +317,10 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     boolean wasHeard = isHeard(peer);
     String differences = ClusterAgreement.differences(greeting.agreement(), configured);
     if (!differences.isEmpty()) {
-      refuse(peer, greeting, differences);
+      reject(peer, greeting, differences);
     } else if (otherCluster(greeting).isPresent()) { // does not abort this node's startup
       awaited.remove(greeting.from().address());
-      if (peer.refused(greeting, now)) {
+      if (peer.rejected(greeting, now)) {
         LOG.error("{}", otherCluster(greeting).orElseThrow());
         publish();
       }
@@ -406,8 +406,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * Rejects a peer whose settings differ. A joining node aborts its startup; a running node
    * continues without the peer.
    */
-  private void refuse(Peer peer, Greeting greeting, String differences) {
-    boolean isNews = peer.refused(greeting, now);
+  private void reject(Peer peer, Greeting greeting, String differences) {
+    boolean isNews = peer.rejected(greeting, now);
     boolean isStarting =
         setup
             .agreed()
@@ -415,7 +415,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                 new IllegalStateException(
                     "this node's settings differ from the cluster's: " + differences + " there"));
     if (isNews && !isStarting) {
-      LOG.warn(REFUSED, differences);
+      LOG.warn(REJECTED, differences);
     }
   }
 
@@ -579,7 +579,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
           if (isInSameCluster(peer)) {
             Endpoint node = Endpoint.parse(ClusterView.endpoint(address));
             peer.greeting().settings().ifPresent(its -> others.put(node, its));
-          } else if (peer.isRefused() && !peer.isSilentFor(failureAfter, now)) {
+          } else if (peer.isRejected() && !peer.isSilentFor(failureAfter, now)) {
             otherCluster(peer.greeting()).ifPresent(warnings::add);
           }
         });

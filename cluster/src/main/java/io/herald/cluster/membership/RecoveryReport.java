@@ -27,7 +27,7 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
       merged.add(
           new Group(
               group.number(),
-              group.holdsMessages(),
+              group.hasMessages(),
               group.address(),
               group.source(),
               List.copyOf(topics),
@@ -49,14 +49,14 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
   /**
    * One recovered group.
    *
-   * @param holdsMessages false for the metadata group
+   * @param hasMessages false for the metadata group
    * @param address the node on which the group restarts
    * @param topics the topics that have data in that node's replica, sorted
    * @param replicas the surviving replicas, best first
    */
   public record Group(
       int number,
-      boolean holdsMessages,
+      boolean hasMessages,
       String address,
       Source source,
       List<String> topics,

@@ -1,10 +1,10 @@
 package io.herald.cluster.node;
 
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
+import io.herald.common.text.Printable;
 import io.herald.config.Secrets;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.LogLimit;
-import io.herald.protocol.text.Printable;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;

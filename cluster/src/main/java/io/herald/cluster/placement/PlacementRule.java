@@ -1,6 +1,6 @@
 package io.herald.cluster.placement;
 
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

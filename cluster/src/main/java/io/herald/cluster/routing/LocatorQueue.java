@@ -1,7 +1,7 @@
 package io.herald.cluster.routing;
 
 import io.herald.cluster.routing.ShardHost.Request;
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashSet;

@@ -12,16 +12,16 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.LeadershipLostException;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.Backoff;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
-import io.herald.protocol.retry.Backoff;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -94,7 +94,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
    * Creates the topic and partition actors (entities), and handles their specific command types.
    */
   public interface Entities {
-    Behavior<Object> create(TopicOrPartition key, Ownership ownership);
+    Behavior<Object> create(TopicOrPartition key, LeaderEpoch leaderEpoch);
 
     Props props(TopicOrPartition key);
 
@@ -136,7 +136,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** Confirms that a {@link Batch} has reached the node that is running its shard. */
   public record Accepted(int shard, long number) implements NodeMessage {}
 
-  public record Elected(int shard, Ownership ownership) implements Command {}
+  public record Elected(int shard, LeaderEpoch leaderEpoch) implements Command {}
 
   public record Resigned(int shard, CompletableFuture<Done> stopped) implements Command {}
 
@@ -179,15 +179,15 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** A shard that this node leads, or whose entities it is still stopping. */
   private static final class Shard {
     final int number;
-    final Ownership ownership;
+    final LeaderEpoch leaderEpoch;
     final Set<Entity> entities = new HashSet<>();
     final CompletableFuture<Done> stopped = new CompletableFuture<>();
     boolean isStopping;
     long stoppingSinceNanos;
 
-    Shard(int number, Ownership ownership) {
+    Shard(int number, LeaderEpoch leaderEpoch) {
       this.number = number;
-      this.ownership = ownership;
+      this.leaderEpoch = leaderEpoch;
     }
   }
 
@@ -382,7 +382,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void awaitWrites(Entity entity) {
     ActorRef<Command> self = getContext().getSelf();
-    CompletableFuture<Done> written = entity.shard.ownership.awaitWrites().toCompletableFuture();
+    CompletableFuture<Done> written = entity.shard.leaderEpoch.awaitWrites().toCompletableFuture();
     if (written.isDone()) {
       onMayStart(entity);
     } else {
@@ -394,12 +394,12 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     Shard shard = entity.shard;
     if (!shard.entities.contains(entity)) {
       return;
-    } else if (!shard.ownership.isValid()) { // retry, because the lease may still be renewed
+    } else if (!shard.leaderEpoch.isValid()) { // retry, because the lease may still be renewed
       getContext().scheduleOnce(TICK, getContext().getSelf(), new Restart(entity));
       return;
     }
     Behavior<Object> behavior =
-        LeadershipLostException.expectedBy(factory.create(entity.key, shard.ownership));
+        LeadershipLostException.expectedBy(factory.create(entity.key, shard.leaderEpoch));
     entity.actor = getContext().spawnAnonymous(behavior, factory.props(entity.key));
     getContext().watch(entity.actor);
     byActor.put(entity.actor, entity);
@@ -486,7 +486,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void onElected(Elected elected) {
     if (!isShuttingDown) {
-      var shard = new Shard(elected.shard(), elected.ownership());
+      var shard = new Shard(elected.shard(), elected.leaderEpoch());
       shards.put(shard.number, shard);
       reroute(unrouted.remove(shard.number));
     }
@@ -515,7 +515,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
         reroute(entity.waiting);
         if (entity.actor == null) {
           remove(entity);
-        } else if (shard.ownership.isValid()) {
+        } else if (shard.leaderEpoch.isValid()) {
           entity.actor.tell(factory.stopCommand(entity.key));
         } else {
           getContext().stop(entity.actor);
@@ -552,7 +552,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       // Once leadership is lost, there is no point in waiting for entities to flush.
       boolean isOverdue =
           shard.isStopping
-              && (!shard.ownership.isValid()
+              && (!shard.leaderEpoch.isValid()
                   || now - shard.stoppingSinceNanos > STOPPING_MAX.toNanos());
       for (Entity entity : shard.entities) {
         if (isOverdue) {

@@ -1,7 +1,7 @@
 package io.herald.cluster.runtime;
 
+import io.herald.common.retry.LogLimit;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.retry.LogLimit;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package io.herald.cluster.runtime;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import io.herald.protocol.text.GoDuration;
+import io.herald.common.text.GoDuration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

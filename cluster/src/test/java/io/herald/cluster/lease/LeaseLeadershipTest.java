@@ -4,8 +4,8 @@ import static io.herald.cluster.lease.ShardMap.SHARDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
 import io.herald.config.Endpoint;
@@ -52,9 +52,9 @@ class LeaseLeadershipTest {
   private int elections;
   private long seed;
 
-  private record Term(Node node, Ownership ownership) {
+  private record Term(Node node, LeaderEpoch leaderEpoch) {
     boolean isValid() {
-      return !node.clock.isDead() && ownership.isValid();
+      return !node.clock.isDead() && leaderEpoch.isValid();
     }
   }
 
@@ -156,7 +156,7 @@ class LeaseLeadershipTest {
   void theSurvivorOfTwoNodesKeepsItsShards() {
     cluster(2);
     Node survivor = nodes.get(1);
-    Ownership before = survivor.led.get(1);
+    LeaderEpoch before = survivor.led.get(1);
     nodes.get(0).clock.die();
     run(2 * LEASE_NANOS);
     assertThat(survivor.led).hasSize(SHARDS).containsEntry(1, before);
@@ -255,7 +255,7 @@ class LeaseLeadershipTest {
   void aShardThatDoesNotStopIsTransferredAtTheDeadline() {
     cluster(2);
     nodes.get(0).stopMillisMax = Integer.MAX_VALUE;
-    Ownership before = nodes.get(0).led.get(0);
+    LeaderEpoch before = nodes.get(0).led.get(0);
     var unused = nodes.get(0).leadership.transfer(0, address(1));
     run(LeaseLeadership.RESIGN_DEADLINE.toNanos() - SECOND);
     assertThat(before.isValid()).isTrue();
@@ -267,7 +267,7 @@ class LeaseLeadershipTest {
   void aPausedNodeLosesItsShardsAndRejoins() {
     cluster(2);
     Node paused = nodes.get(0);
-    Ownership before = paused.led.get(0);
+    LeaderEpoch before = paused.led.get(0);
     assertThat(paused.leadership.metrics().held()).isEqualTo(30);
     paused.clock.pause(2 * LEASE_NANOS);
     run(2 * LEASE_NANOS - SECOND);
@@ -441,7 +441,7 @@ class LeaseLeadershipTest {
       Optional<Term> term =
           terms.getOrDefault(shard, List.of()).stream().filter(Term::isValid).findAny();
       assertThat(term).as("the leader of shard %d, seed %d", shard, seed).isPresent();
-      var leader = new Leadership.Leader(term.get().node.address, term.get().ownership.epoch());
+      var leader = new Leadership.Leader(term.get().node.address, term.get().leaderEpoch.epoch());
       for (Node node : nodes) {
         assertThat(node.known.get(shard)).as("seed %d", seed).contains(leader);
       }
@@ -453,7 +453,7 @@ class LeaseLeadershipTest {
     final Endpoint address;
     final LeaseLeadership leadership;
     final CompletableFuture<Done> joined;
-    final Map<Integer, Ownership> led = new HashMap<>();
+    final Map<Integer, LeaderEpoch> led = new HashMap<>();
     final Map<Integer, Optional<Leadership.Leader>> known = new HashMap<>();
     final Set<Integer> stopping = new HashSet<>();
     final Set<Integer> flushed = new HashSet<>();
@@ -485,18 +485,18 @@ class LeaseLeadershipTest {
     }
 
     @Override
-    public void elected(int shard, Ownership ownership) {
+    public void elected(int shard, LeaderEpoch leaderEpoch) {
       elections++;
-      if (led.put(shard, ownership) != null || stopping.contains(shard)) {
+      if (led.put(shard, leaderEpoch) != null || stopping.contains(shard)) {
         violations.add("elected before it had stopped");
       }
-      if (ownership.epoch() <= epochs[shard]) {
+      if (leaderEpoch.epoch() <= epochs[shard]) {
         violations.add("the epoch did not increase");
       }
-      epochs[shard] = ownership.epoch();
+      epochs[shard] = leaderEpoch.epoch();
       List<Term> all = terms.computeIfAbsent(shard, first -> new ArrayList<>());
       all.removeIf(term -> term.node.clock.isDead());
-      Term term = new Term(this, ownership);
+      Term term = new Term(this, leaderEpoch);
       all.add(term);
       if (all.size() > 1) {
         overlapping.add(all);
@@ -505,8 +505,8 @@ class LeaseLeadershipTest {
 
     @Override
     public CompletionStage<Done> resigned(int shard) {
-      Ownership ownership = led.remove(shard);
-      if (ownership == null) {
+      LeaderEpoch leaderEpoch = led.remove(shard);
+      if (leaderEpoch == null) {
         violations.add("resigned without having been elected");
       }
       stopping.add(shard);
@@ -514,20 +514,20 @@ class LeaseLeadershipTest {
       clock.after(
           Duration.ofNanos(world.span(stopMillisMax)),
           () -> {
-            if (ownership != null && ownership.isValid()) {
+            if (leaderEpoch != null && leaderEpoch.isValid()) {
               flushed.add(shard);
             }
             stopping.remove(shard);
             stopped.complete(Done.getInstance());
-            clock.after(Duration.ofSeconds(1), () -> forget(shard, ownership));
+            clock.after(Duration.ofSeconds(1), () -> forget(shard, leaderEpoch));
           });
       return stopped;
     }
 
     /** Stops checking a term that has ended, because it would be checked after every step. */
-    private void forget(int shard, Ownership ownership) {
-      terms.get(shard).removeIf(term -> term.ownership.equals(ownership));
-      if (ownership.isValid()) {
+    private void forget(int shard, LeaderEpoch leaderEpoch) {
+      terms.get(shard).removeIf(term -> term.leaderEpoch.equals(leaderEpoch));
+      if (leaderEpoch.isValid()) {
         violations.add("valid after it has stopped");
       }
     }

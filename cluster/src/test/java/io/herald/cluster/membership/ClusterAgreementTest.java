@@ -78,7 +78,7 @@ class ClusterAgreementTest {
   }
 
   @Test
-  void aNodeThatMayHaveDataInAnotherFormatIsRefused() {
+  void aNodeThatMayHaveDataInAnotherFormatIsRejected() {
     Config other = replica("").withoutPath("herald.cluster-agreement.oldest-data-format");
     assertThat(joins(replica(""), other)).isFalse();
     assertThat(told).containsExactly("oldest-data-format is 3 here and unknown");

@@ -7,7 +7,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
@@ -56,7 +56,7 @@ class ShardHostTest {
   /** Creates entities that recover at once and record their first message. */
   private final class Once implements ShardHost.Entities {
     @Override
-    public Behavior<Object> create(TopicOrPartition key, Ownership ownership) {
+    public Behavior<Object> create(TopicOrPartition key, LeaderEpoch leaderEpoch) {
       allSent.join();
       return Behaviors.setup(
           context -> {

@@ -12,7 +12,7 @@ export function draw(page, data) {
       <thead><tr><th>Time</th><th>Action</th><th class="wide">From</th></tr></thead>
       <tbody>${data.deeds.map(deed => html`<tr>
         <td>${time(deed.at)}</td>
-        <td class="name ${deed.refused ? 'urgent' : ''}">${deed.text}</td>
+        <td class="name ${deed.rejected ? 'urgent' : ''}">${deed.text}</td>
         <td class="wide soft">${deed.from}</td></tr>`)}</tbody></table></div>
       ${pager(page, data.total, data.deeds.length)}`
       : html`<p class="soft">${page.query.filter ? `No changes match “${page.query.filter}”.` : 'No changes since the nodes started.'}</p>`}

@@ -160,8 +160,8 @@ function replay(page) {
   const preview = async event => {
     event.preventDefault();
     state.preview = undefined;
-    const outcome = await page.run(() => seek(true).catch(refusal => {
-      if (!/before the retained range/.test(refusal.message)) throw refusal;
+    const outcome = await page.run(() => seek(true).catch(rejection => {
+      if (!/before the retained range/.test(rejection.message)) throw rejection;
       state.preview = {to: 'beginning'};
       return seek(true);
     }));

@@ -112,16 +112,16 @@ function listen() {
     show();
   });
   stream.addEventListener('alive', () => { lastEventAt = Date.now(); });
-  stream.addEventListener('refusal', event => {
+  stream.addEventListener('rejection', event => {
     lastEventAt = Date.now();
-    refused(JSON.parse(event.data));
+    rejected(JSON.parse(event.data));
   });
   stream.onerror = async () => {
     if (page !== asked) return;
     try { // an event stream error has no details
       await identify();
     } catch (failure) {
-      refused(failure.status ? failure : {message: NOT_RESPONDING});
+      rejected(failure.status ? failure : {message: NOT_RESPONDING});
     }
   };
 }
@@ -134,13 +134,13 @@ setInterval(() => {
   listen();
 }, 1000);
 
-function refused(refusal) {
-  problem = refusal.status === 401 ? 'login' : refusal.message;
-  if (refusal.status === 401 || refusal.status === 403) { // retrying will not help
+function rejected(rejection) {
+  problem = rejection.status === 401 ? 'login' : rejection.message;
+  if (rejection.status === 401 || rejection.status === 403) { // retrying will not help
     stream?.close();
     stream = undefined;
   }
-  if (refusal.status >= 400 && refusal.status < 500) page.answer = undefined; // the data no longer applies
+  if (rejection.status >= 400 && rejection.status < 500) page.answer = undefined; // the data no longer applies
   show();
 }
 
@@ -165,7 +165,7 @@ async function run(action, {done, next, gone = false} = {}) {
     return outcome;
   } catch (failure) {
     notify(failure.message, !failure.isCanceled);
-    if (failure.status === 401) refused(failure);
+    if (failure.status === 401) rejected(failure);
     return undefined;
   } finally {
     clearTimeout(slow);
@@ -357,7 +357,7 @@ async function identify() {
 
 function start() {
   open();
-  if (!document.hidden) identify().catch(failure => failure.status && refused(failure));
+  if (!document.hidden) identify().catch(failure => failure.status && rejected(failure));
 }
 
 start();

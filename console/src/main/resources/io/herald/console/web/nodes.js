@@ -81,7 +81,7 @@ const counters = ({member, node}) => html`
 /** Offers only what can succeed: a removal needs a quorum, and enough other nodes. */
 function actions(page, data, {member, node, stored, groups}) {
   if (!member) return nothing;
-  const isBlocked = data.groups.some(group => group.problem && (!group.holds_messages || groups.includes(group)));
+  const isBlocked = data.groups.some(group => group.problem && (!group.has_messages || groups.includes(group)));
   if (isBlocked && stored && !stored.responsive) return recoverButton(page, data);
   const isSpare = data.store_nodes.filter(other => other !== stored && other.responsive && other.state !== 'leaving').length >= REPLICATION_FACTOR;
   if (stored && !isSpare && !member.reachable) return html`<span class="soft">Restart it, or add a node</span>`;
@@ -120,11 +120,11 @@ function activity(data, group, replica) {
 const groupTable = data => html`<h2>Raft groups</h2><div class="scroll"><table aria-label="Raft groups">
   <thead><tr><th>Group</th><th>Leader</th><th>Replicas</th><th class="n">Failures tolerated</th><th class="n">Size</th><th class="n wide">Term</th></tr></thead>
   <tbody>${data.groups.map(group => html`<tr>
-    <td>${group.number}${group.holds_messages ? nothing : html` <span class="soft">metadata</span>`}</td>
+    <td>${group.number}${group.has_messages ? nothing : html` <span class="soft">metadata</span>`}</td>
     <td class=${group.leader ? '' : 'urgent'}>${group.problem ? 'no quorum' : group.leader ? nameOf(data, group.leader) : 'electing'}</td>
     <td>${group.replicas.map(replica => badge(group, replica.address, [nameOf(data, replica.address), ...activity(data, group, replica)].join(', ')))}</td>
     <td class="n ${group.failures_tolerated ? '' : 'urgent'}">${group.failures_tolerated}</td>
-    <td class="n">${group.holds_messages ? bytes(group.bytes) : '–'}</td>
+    <td class="n">${group.has_messages ? bytes(group.bytes) : '–'}</td>
     <td class="n wide">${report(data, group, group.leader)?.term ?? '–'}</td></tr>`)}</tbody></table></div>`;
 
 async function remove(page, member, stored) {
@@ -155,8 +155,8 @@ async function recover(page, data) {
     text: `Nothing has changed yet. ${lost && `If you can start ${silent.map(address => nameOf(data, address)).join(' or ')
     } with its data, do that instead. After the recovery, a lost node can only rejoin with a new data directory.`}`,
     fields: html`<div class="plan">${plan.groups.map(group => html`<p><b>Group ${group.number}</b> restarts on ${nameOf(data, group.address)}. ${
-      group.holds_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It holds no messages.'}
-      ${group.holds_messages ? (group.replicas ?? []).map(replica => `The replica on ${nameOf(data, replica.address)} is ${replica.source}, with ${
+      group.has_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It holds no messages.'}
+      ${group.has_messages ? (group.replicas ?? []).map(replica => `The replica on ${nameOf(data, replica.address)} is ${replica.source}, with ${
         bytes(replica.bytes)}${replica.last_index < 0 ? '' : ` and entries up to ${replica.last_index} of term ${replica.last_term}`}. `) : nothing}</p>`)}</div>
       <p>Topics that were created just before the failure may be lost without being listed.
         ${missing > 0 ? `You also need to start ${plural(missing, 'new node')}. A recovered group serves requests once it has two replicas.` : nothing}</p>`,

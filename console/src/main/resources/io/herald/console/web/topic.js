@@ -71,7 +71,7 @@ function tail(page, data) {
   const name = page.names[0];
   const newest = data.messages;
   if (!newest) return nothing;
-  if (newest.refusal) return html`<p class="soft">${newest.refusal}</p>`;
+  if (newest.rejection) return html`<p class="soft">${newest.rejection}</p>`;
   const state = page.state;
   const isFrozen = state.list && (state.paused || document.querySelector('.coming:hover')); // keep rows from moving under the pointer
   if (!isFrozen && newest !== state.newest) {

@@ -56,7 +56,7 @@ public final class MetricsPage implements Iterator<byte[]> {
     counter(
         "herald_topic_rejected_messages",
         "Messages rejected because of a lack of space or a store failure.",
-        REFUSED),
+        REJECTED),
     gauge(
         "herald_topic_depth",
         "Messages queued in the topic because it is paused or has no channel.",
@@ -101,7 +101,7 @@ public final class MetricsPage implements Iterator<byte[]> {
   private static final Metric REJECTIONS =
       counter(
           "herald_rejected_requests",
-          "Requests rejected in whole or in part, and connections refused or closed by the node.");
+          "Requests rejected in whole or in part, and connections rejected or closed by the node.");
 
   private static final Metric[] OF_CHANNELS_FIRST = {
     gauge(

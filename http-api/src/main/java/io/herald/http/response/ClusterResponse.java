@@ -138,7 +138,7 @@ public record ClusterResponse(
    */
   public OptionalInt inSyncReplicas() {
     return groups.stream()
-        .filter(GroupResponse::holdsMessages)
+        .filter(GroupResponse::hasMessages)
         .mapToInt(
             group ->
                 Math.min(inSyncReplicas(group), spareReplicas(group) > 0 ? REPLICATION_FACTOR : 2))

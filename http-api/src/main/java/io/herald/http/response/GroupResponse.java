@@ -16,7 +16,7 @@ import java.util.Optional;
 @JsonInclude(JsonInclude.Include.NON_ABSENT)
 public record GroupResponse(
     int number,
-    boolean holdsMessages,
+    boolean hasMessages,
     Optional<String> leader,
     List<ClusterLayout.Replica> replicas,
     long bytes,
@@ -31,7 +31,7 @@ public record GroupResponse(
   public static GroupResponse of(ClusterLayout.Group group, List<String> topics) {
     return new GroupResponse(
         group.number(),
-        group.holdsMessages(),
+        group.hasMessages(),
         group.leader(),
         group.replicas(),
         group.bytes(),
@@ -43,12 +43,12 @@ public record GroupResponse(
 
   GroupResponse withoutTopics() {
     return new GroupResponse(
-        number, holdsMessages, leader, replicas, bytes, problem, List.of(), 0, failuresTolerated);
+        number, hasMessages, leader, replicas, bytes, problem, List.of(), 0, failuresTolerated);
   }
 
   GroupResponse tolerating(int failures) {
     return new GroupResponse(
-        number, holdsMessages, leader, replicas, bytes, problem, topics, topicCount, failures);
+        number, hasMessages, leader, replicas, bytes, problem, topics, topicCount, failures);
   }
 
   /** The replicas that count toward the quorum. */

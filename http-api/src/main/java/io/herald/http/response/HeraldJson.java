@@ -15,7 +15,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.broker.inspect.DescribePartition.Age;
 import io.herald.broker.wire.Shapes;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.text.UntrustedJson;
+import io.herald.common.text.UntrustedJson;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -67,8 +67,8 @@ public final class HeraldJson {
       }
       return bytes.toByteArray();
     } catch (IOException failure) {
-      if (failure.getCause() instanceof HttpError refusal) { // wrapped by the mapper
-        throw refusal;
+      if (failure.getCause() instanceof HttpError rejection) { // wrapped by the mapper
+        throw rejection;
       }
       throw new UncheckedIOException(failure);
     }

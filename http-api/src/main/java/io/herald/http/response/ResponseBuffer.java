@@ -54,8 +54,8 @@ public final class ResponseBuffer extends OutputStream {
   private void charge(int more) {
     long size = (long) bytes.size() + more;
     counted = memory.recount(counted, COPIES * size);
-    boolean isRefused = size > memory.bytesMax() / 16 && memory.isOverdrawn();
-    if (isRefused || size > Integer.MAX_VALUE / 2) {
+    boolean isRejected = size > memory.bytesMax() / 16 && memory.isOverdrawn();
+    if (isRejected || size > Integer.MAX_VALUE / 2) {
       throw HttpError.lowOnMemory();
     }
   }

@@ -89,13 +89,13 @@ public final class Responses {
 
   /** An error in nsqd's format. */
   public static HttpResponse error(HttpError error) {
-    return refusal(error, json(new Refusal(error.getMessage())));
+    return rejection(error, json(new Rejection(error.getMessage())));
   }
 
   /** An error in the format of Herald's own endpoints. */
   public static HttpResponse problem(HttpError error) {
     return own(
-        refusal(error, json(new Problem(error.bareCode(), error.sentence(), error.details()))));
+        rejection(error, json(new Problem(error.bareCode(), error.sentence(), error.details()))));
   }
 
   /** 200 with an OTLP body. */
@@ -109,7 +109,7 @@ public final class Responses {
   /** An error in the format of OTLP. 429 becomes 503, the only one that all SDKs retry. */
   public static HttpResponse otlp(OtlpEncoding encoding, HttpError error) {
     byte[] status = encoding.status(error.bareCode() + ": " + error.sentence());
-    return refusal(error, otlp(encoding, status))
+    return rejection(error, otlp(encoding, status))
         .withStatus(status(error.status() == 429 ? 503 : error.status()));
   }
 
@@ -118,11 +118,11 @@ public final class Responses {
     return response.removeHeader(NSQ.name());
   }
 
-  private record Refusal(String message) {}
+  private record Rejection(String message) {}
 
   private record Problem(String code, String message, @JsonUnwrapped Object details) {}
 
-  private static HttpResponse refusal(HttpError error, HttpResponse content) {
+  private static HttpResponse rejection(HttpError error, HttpResponse content) {
     HttpResponse response =
         content.withStatus(status(error.status())).addAttribute(REJECTION, error);
     if (error.code().startsWith("UNSUPPORTED_ENCODING")) {

@@ -2,12 +2,12 @@ package io.herald.http.route;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.common.text.NameSuggestion;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.server.Lazy;
-import io.herald.protocol.text.NameSuggestion;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

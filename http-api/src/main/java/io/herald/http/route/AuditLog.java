@@ -56,10 +56,10 @@ public final class AuditLog {
    * The maximum number of rejections in memory. They have a separate queue, so they never evict
    * changes.
    */
-  private static final int REFUSALS_MAX = 200;
+  private static final int REJECTIONS_MAX = 200;
 
   private static final Deque<Entry> CHANGES = new ArrayDeque<>();
-  private static final Deque<Entry> REFUSALS = new ArrayDeque<>();
+  private static final Deque<Entry> REJECTIONS = new ArrayDeque<>();
 
   /**
    * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, without
@@ -125,11 +125,11 @@ public final class AuditLog {
   }
 
   /** Logs a rejection; {@code who} is empty if the caller is unknown. */
-  static void refused(String who, Exchange exchange, int status) {
-    String ending = exchange.runtime().refusals().suffix(NodeClock.monotonicNanos());
+  static void rejected(String who, Exchange exchange, int status) {
+    String ending = exchange.runtime().rejections().suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       Entry entry = Entry.of(who, exchange, status);
-      remember(entry, REFUSALS, REFUSALS_MAX);
+      remember(entry, REJECTIONS, REJECTIONS_MAX);
       LOG.warn(line(entry) + ending);
     }
   }
@@ -174,7 +174,7 @@ public final class AuditLog {
   /** The most recent entries of this process, newest first. */
   public static List<Entry> recent(int limit) {
     synchronized (CHANGES) {
-      return Stream.concat(CHANGES.stream(), REFUSALS.stream())
+      return Stream.concat(CHANGES.stream(), REJECTIONS.stream())
           .sorted(Comparator.comparing(Entry::at).reversed())
           .limit(limit)
           .toList();

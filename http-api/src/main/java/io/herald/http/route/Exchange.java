@@ -155,7 +155,7 @@ public final class Exchange {
     return OtlpEncoding.of(request.entity().getContentType().toString());
   }
 
-  public HttpResponse refusal(HttpError error) {
+  public HttpResponse rejection(HttpError error) {
     if (isOtlp()) {
       HttpError shown =
           isRestricted && error.status() >= 500
@@ -171,7 +171,7 @@ public final class Exchange {
   HttpResponse tlsRequired(int httpsPort) {
     String message = "this request requires HTTPS";
     return isOwn || isOtlp()
-        ? refusal(new HttpError(403, "TLS_REQUIRED", message).with(new Redirection(httpsPort)))
+        ? rejection(new HttpError(403, "TLS_REQUIRED", message).with(new Redirection(httpsPort)))
         : Responses.tlsRequired(httpsPort);
   }
 

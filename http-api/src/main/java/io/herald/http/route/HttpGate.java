@@ -197,15 +197,15 @@ public final class HttpGate {
    *
    * @param who the caller's name; empty if unknown
    */
-  public static void refused(String who, HttpRequest request, HttpRuntime runtime, int status) {
-    AuditLog.refused(who, new Exchange(request, runtime, ""), status);
+  public static void rejected(String who, HttpRequest request, HttpRuntime runtime, int status) {
+    AuditLog.rejected(who, new Exchange(request, runtime, ""), status);
   }
 
   /**
    * Checks a request. Returns the error response, or sets the exchange's caller and returns empty.
    */
-  Optional<HttpResponse> refusal(Exchange exchange, Access access) {
-    Optional<HttpResponse> plain = refusalWithoutTls(exchange, access);
+  Optional<HttpResponse> rejection(Exchange exchange, Access access) {
+    Optional<HttpResponse> plain = rejectionWithoutTls(exchange, access);
     if (plain.isPresent()) {
       return plain;
     }
@@ -213,7 +213,7 @@ public final class HttpGate {
         && !wantsTokens()) { // browsers present certificates automatically
       Optional<HttpError> foreign = foreignPage(exchange.request());
       if (foreign.isPresent()) {
-        return refuse("", exchange, Responses.problem(foreign.get()));
+        return reject("", exchange, Responses.problem(foreign.get()));
       }
     }
     if (isOpen()) {
@@ -228,11 +228,11 @@ public final class HttpGate {
     }
     if (caller.isEmpty()) {
       return wantsTokens()
-          ? refuse("", exchange, challenge(exchange))
-          : refuseUnknownCertificate(exchange);
+          ? reject("", exchange, challenge(exchange))
+          : rejectUnknownCertificate(exchange);
     }
     exchange.admittedBy(new Admission(exchange, access));
-    return refusalOf(caller.get(), exchange, access);
+    return rejectionOf(caller.get(), exchange, access);
   }
 
   /** Checks an admitted request again, for requests that can outlast their caller's rights. */
@@ -300,9 +300,9 @@ public final class HttpGate {
   }
 
   /** Rejects a change that requires TLS but arrived without it, on any port. */
-  Optional<HttpResponse> refusalWithoutTls(Exchange exchange, Access access) {
+  Optional<HttpResponse> rejectionWithoutTls(Exchange exchange, Access access) {
     return needsTlsToChange && access.isAudited() && !isEncrypted(exchange.request())
-        ? refuse("", exchange, exchange.tlsRequired(httpsPort.getAsInt()))
+        ? reject("", exchange, exchange.tlsRequired(httpsPort.getAsInt()))
         : Optional.empty();
   }
 
@@ -310,24 +310,24 @@ public final class HttpGate {
   private static HttpResponse challenge(Exchange exchange) {
     String error = tokenOf(exchange.request()).isEmpty() ? "" : ", error=\"invalid_token\"";
     return exchange
-        .refusal(unauthenticated(exchange.request()))
+        .rejection(unauthenticated(exchange.request()))
         .addHeader(RawHeader.create("WWW-Authenticate", "Bearer realm=\"herald\"" + error));
   }
 
   /** Rejects a request without a certificate, or with one that is not in the callers file. */
-  private Optional<HttpResponse> refuseUnknownCertificate(Exchange exchange) {
+  private Optional<HttpResponse> rejectUnknownCertificate(Exchange exchange) {
     return subjectOf(exchange.request())
         .map(X500Principal::getName)
-        .map(name -> refuse(name, exchange, exchange.refusal(new HttpError(403, "FORBIDDEN"))))
-        .orElseGet(() -> refuse("", exchange, exchange.tlsRequired(httpsPort.getAsInt())));
+        .map(name -> reject(name, exchange, exchange.rejection(new HttpError(403, "FORBIDDEN"))))
+        .orElseGet(() -> reject("", exchange, exchange.tlsRequired(httpsPort.getAsInt())));
   }
 
   /** Checks the roles and topics of an authenticated caller. */
-  static Optional<HttpResponse> refusalOf(Caller caller, Exchange exchange, Access access) {
+  static Optional<HttpResponse> rejectionOf(Caller caller, Exchange exchange, Access access) {
     exchange.caller(caller);
     return isGranted(caller, exchange, access)
         ? Optional.empty()
-        : refuse(caller.name(), exchange, exchange.refusal(new HttpError(403, "FORBIDDEN")));
+        : reject(caller.name(), exchange, exchange.rejection(new HttpError(403, "FORBIDDEN")));
   }
 
   private static boolean isGranted(Caller caller, Exchange exchange, Access access) {
@@ -362,8 +362,8 @@ public final class HttpGate {
         "the request also uses topic " + topic + ", to which this caller has no access");
   }
 
-  private static Optional<HttpResponse> refuse(String who, Exchange exchange, HttpResponse answer) {
-    AuditLog.refused(who, exchange, answer.status().intValue());
+  private static Optional<HttpResponse> reject(String who, Exchange exchange, HttpResponse answer) {
+    AuditLog.rejected(who, exchange, answer.status().intValue());
     return Optional.of(answer);
   }
 

@@ -1,10 +1,10 @@
 package io.herald.http.route;
 
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.common.text.GoDuration;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.text.GoDuration;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -142,7 +142,7 @@ public final class QueryParameters {
 
   /** Reads {@code dry_run} and {@code confirm}; a dry run takes precedence. */
   public DiscardPolicy discardPolicy() {
-    DiscardPolicy real = isTrue("confirm") ? DiscardPolicy.CONFIRMED : DiscardPolicy.REFUSE;
+    DiscardPolicy real = isTrue("confirm") ? DiscardPolicy.CONFIRMED : DiscardPolicy.REJECT;
     return isTrue("dry_run") ? DiscardPolicy.DRY_RUN : real;
   }
 

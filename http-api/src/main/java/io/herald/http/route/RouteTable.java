@@ -276,7 +276,7 @@ public class RouteTable implements HttpSite {
         responder
             .apply(exchange)
             .handleAsync(
-                (answer, failure) -> failure == null ? response(answer) : refuse(exchange, failure),
+                (answer, failure) -> failure == null ? response(answer) : reject(exchange, failure),
                 exchange.account());
   }
 
@@ -308,9 +308,9 @@ public class RouteTable implements HttpSite {
     answerInTime(exchange);
     // unauthenticated callers must not discover which paths exist
     Access access = route == null ? Access.KNOWN : route.access;
-    Optional<HttpResponse> refusal = gate.refusal(exchange, access);
-    if (refusal.isPresent()) {
-      return exchange.drainRest().handle((done, failure) -> refusal.get());
+    Optional<HttpResponse> rejection = gate.rejection(exchange, access);
+    if (rejection.isPresent()) {
+      return exchange.drainRest().handle((done, failure) -> rejection.get());
     }
     return answer(exchange, route)
         .thenApply(
@@ -375,23 +375,23 @@ public class RouteTable implements HttpSite {
    * @param request a request that this table {@link #has} a route for
    * @return the error response; empty if the request may be forwarded
    */
-  public final Optional<HttpResponse> refusal(HttpRequest request, Caller caller, byte[] body) {
+  public final Optional<HttpResponse> rejection(HttpRequest request, Caller caller, byte[] body) {
     Route route = routeOf(request);
     Exchange exchange = exchange(request);
     try {
-      Optional<HttpResponse> refusal =
-          gate.refusalWithoutTls(exchange, route.access)
-              .or(() -> HttpGate.refusalOf(caller, exchange, route.access));
-      if (refusal.isEmpty()) {
+      Optional<HttpResponse> rejection =
+          gate.rejectionWithoutTls(exchange, route.access)
+              .or(() -> HttpGate.rejectionOf(caller, exchange, route.access));
+      if (rejection.isEmpty()) {
         authorize(exchange, route.others, body);
         if (route.access.isAudited()) {
           AuditLog.requireRoom();
         }
       }
-      return refusal;
-    } catch (HttpError refused) {
-      audit(exchange, route.access, refused.status());
-      return Optional.of(exchange.refusal(refused));
+      return rejection;
+    } catch (HttpError rejected) {
+      audit(exchange, route.access, rejected.status());
+      return Optional.of(exchange.rejection(rejected));
     }
   }
 
@@ -479,7 +479,7 @@ public class RouteTable implements HttpSite {
   private static CompletionStage<HttpResponse> run(Handler handler, Exchange exchange) {
     return CompletableFuture.completedFuture(exchange)
         .thenCompose(handler::handle)
-        .exceptionally(failure -> refuse(exchange, failure));
+        .exceptionally(failure -> reject(exchange, failure));
   }
 
   /** Replaces the default Akka HTTP response for a request that times out. */
@@ -494,7 +494,7 @@ public class RouteTable implements HttpSite {
                     .updateHandler(
                         late -> {
                           exchange.cancellation().cancel(); // no further step may begin
-                          return exchange.refusal(HttpError.timedOut(isQuery(exchange)));
+                          return exchange.rejection(HttpError.timedOut(isQuery(exchange)));
                         }));
   }
 
@@ -514,13 +514,13 @@ public class RouteTable implements HttpSite {
   private static void audit(Exchange exchange, Access access, int status) {
     String who = exchange.caller().map(Caller::name).orElse("");
     if (status == FORBIDDEN) {
-      AuditLog.refused(who, exchange, status);
+      AuditLog.rejected(who, exchange, status);
     } else if (access.isAudited()) {
       AuditLog.acted(who, exchange, status);
     }
   }
 
-  private static HttpResponse refuse(Exchange exchange, Throwable failure) {
+  private static HttpResponse reject(Exchange exchange, Throwable failure) {
     Throwable cause = HttpError.rootOf(failure);
     HttpError error = HttpError.of(cause);
     boolean isGone = cause instanceof CancellationException; // the client is no longer waiting
@@ -529,7 +529,7 @@ public class RouteTable implements HttpSite {
     }
     boolean isAnswer = cause instanceof HttpError || cause instanceof BrokerException;
     boolean mayBeDone = error.status() == 503 && !isAnswer && !isQuery(exchange);
-    return exchange.refusal(mayBeDone ? HttpError.timedOut(false) : error);
+    return exchange.rejection(mayBeDone ? HttpError.timedOut(false) : error);
   }
 
   private HttpResponse unrouted(Exchange exchange, String pattern) {
@@ -541,14 +541,14 @@ public class RouteTable implements HttpSite {
       return Responses.redirect(method.equals("GET") ? 301 : 307, better.get() + query);
     }
     if (!byPath.containsKey(pattern)) {
-      return exchange.refusal(new HttpError(404, "NOT_FOUND"));
+      return exchange.rejection(new HttpError(404, "NOT_FOUND"));
     }
     Set<String> methods = new TreeSet<>(byPath.get(pattern).keySet());
     methods.add("OPTIONS");
     RawHeader allow = RawHeader.create("Allow", String.join(", ", methods));
     return method.equals("OPTIONS")
         ? HttpResponse.create().addHeader(allow)
-        : exchange.refusal(new HttpError(405, "METHOD_NOT_ALLOWED")).addHeader(allow);
+        : exchange.rejection(new HttpError(405, "METHOD_NOT_ALLOWED")).addHeader(allow);
   }
 
   private boolean allows(String pattern, String method) {

@@ -1,7 +1,7 @@
 package io.herald.http.server;
 
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;

@@ -237,7 +237,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       if (failure == null) {
         FastPathResponse.writeOk(answers, published.firstId() + run.first(n), header);
       } else {
-        answers.writeBytes(FastPathResponse.bytes(refusal(failure), header));
+        answers.writeBytes(FastPathResponse.bytes(rejection(failure), header));
       }
     }
     run.forget();
@@ -264,7 +264,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     probe.run();
   }
 
-  private HttpResponse refusal(Throwable failure) {
+  private HttpResponse rejection(Throwable failure) {
     HttpError error = HttpError.of(failure);
     if (error.status() == 500) {
       LOG.error(
@@ -327,7 +327,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   }
 
   private void answerLate() {
-    byte[] late = FastPathResponse.bytes(refusal(HttpError.timedOut(false)), "");
+    byte[] late = FastPathResponse.bytes(rejection(HttpError.timedOut(false)), "");
     connection.watch().responding();
     write(Unpooled.wrappedBuffer(late));
     close();

@@ -51,7 +51,7 @@ public final class HttpListener {
     return Listening.port(listening);
   }
 
-  /** Tracks a connection until it closes. If it is refused, closes it and returns false. */
+  /** Tracks a connection until it closes. If it is rejected, closes it and returns false. */
   boolean admit(HttpConnection connection) {
     if (stopping || limits.enter(connection.peer().getAddress()).isPresent()) {
       connection.abort();

@@ -7,7 +7,7 @@ import akka.stream.ActorMaterializerSettings;
 import akka.stream.Materializer;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 
@@ -15,7 +15,7 @@ import java.util.concurrent.Executor;
  * The HTTP threads, {@code herald.http-dispatcher}. No HTTP work may run on the default dispatcher,
  * because that is the broker's event loop.
  *
- * @param refusals the rate limit for rejected requests in the audit log
+ * @param rejections the rate limit for rejected requests in the audit log
  * @param memory the budget for client input and unread responses
  * @param queryTime the limit for each caller's slow work
  */
@@ -23,11 +23,11 @@ public record HttpRuntime(
     ActorSystem<?> system,
     Materializer materializer,
     Executor executor,
-    LogLimit refusals,
+    LogLimit rejections,
     ClientMemory memory,
     QueryTime queryTime) {
-  private static final int REFUSALS_MAX = 100;
-  private static final Duration REFUSALS_INTERVAL = Duration.ofMinutes(1);
+  private static final int REJECTIONS_MAX = 100;
+  private static final Duration REJECTIONS_INTERVAL = Duration.ofMinutes(1);
   private static final String DISPATCHER = "herald.http-dispatcher";
 
   public static HttpRuntime of(ActorSystem<?> system) {
@@ -44,7 +44,7 @@ public record HttpRuntime(
         system,
         ActorMaterializer.create(settings, system.classicSystem(), "http"),
         executor,
-        new LogLimit(REFUSALS_MAX, REFUSALS_INTERVAL),
+        new LogLimit(REJECTIONS_MAX, REJECTIONS_INTERVAL),
         memory,
         queryTime);
   }

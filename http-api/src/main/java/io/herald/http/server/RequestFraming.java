@@ -113,7 +113,7 @@ final class RequestFraming {
     CHUNK,
     CHUNK_END,
     TRAILER,
-    REFUSED
+    REJECTED
   }
 
   private Part part = Part.HEAD;
@@ -144,7 +144,7 @@ final class RequestFraming {
     passedBefore = ByteString.emptyByteString();
     byte[] bytes = input.bytes().toArrayUnsafe();
     int at = 0;
-    while (at < size && part != Part.REFUSED) {
+    while (at < size && part != Part.REJECTED) {
       boolean isBody = part == Part.BODY || part == Part.CHUNK;
       at = isBody ? passBody(bytes, at) : readLine(bytes, at);
     }
@@ -170,7 +170,7 @@ final class RequestFraming {
     }
     passed = new ByteArrayOutputStream();
     passedBefore = ByteString.emptyByteString();
-    refuse(MALFORMED);
+    reject(MALFORMED);
     return Optional.of(takePassed());
   }
 
@@ -223,12 +223,12 @@ final class RequestFraming {
     int parsed = HEAD_COPIES * (head.length() + line.size()) + LINE_BYTES * headLines;
     headHeapBytes = Math.max(headHeapBytes, parsed);
     if (head.length() + line.size() > headBytesMax()) {
-      refuse(part == Part.HEAD ? TOO_LARGE : MALFORMED_CHUNK);
+      reject(part == Part.HEAD ? TOO_LARGE : MALFORMED_CHUNK);
     } else if (end < bytes.length) {
       String text = line.toString(ISO_8859_1);
       line.reset();
       if (!text.endsWith("\r") || !handle(text.substring(0, text.length() - 1))) {
-        refuse(part == Part.HEAD ? MALFORMED : MALFORMED_CHUNK);
+        reject(part == Part.HEAD ? MALFORMED : MALFORMED_CHUNK);
       }
     }
     return end + 1;
@@ -238,9 +238,9 @@ final class RequestFraming {
     return ClientMemory.ofThisProcess().isLow() ? ClientMemory.SMALL_BYTES : HEAD_BYTES_MAX;
   }
 
-  private void refuse(byte[] inItsPlace) {
+  private void reject(byte[] inItsPlace) {
     passed.writeBytes(inItsPlace);
-    part = Part.REFUSED;
+    part = Part.REJECTED;
     line.reset();
     head.setLength(0);
   }

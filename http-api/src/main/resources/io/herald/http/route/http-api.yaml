@@ -1361,8 +1361,8 @@ schemas:
   ConnectionStats:
     fields:
       open: int64
-      refused_total: int64
-      refused_per_address: int64
+      rejected_total: int64
+      rejected_per_address: int64
       failed_handshakes: int64
       first_command_timeouts: int64
   DiskStats:
@@ -1666,7 +1666,7 @@ schemas:
   RaftGroup:
     fields:
       number: integer
-      holds_messages: boolean False for the metadata group.
+      has_messages: boolean False for the metadata group.
       leader?: string The leader's cluster address.
       replicas: GroupReplica[]
       bytes: int64 The approximate size of one replica.
@@ -1719,7 +1719,7 @@ schemas:
   RecoveredGroup:
     fields:
       number: integer
-      holds_messages: boolean False for the metadata group.
+      has_messages: boolean False for the metadata group.
       address: string The node on which the group restarts.
       source: enum(complete,incomplete,none) Its best replica may lack the newest messages, may also lack older ones, or does not exist.
       topics: string[] The affected topics. Very recently created ones may be missing.

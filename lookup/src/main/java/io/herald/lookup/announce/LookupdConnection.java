@@ -26,13 +26,13 @@ import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.cluster.node.NodeActors;
+import io.herald.common.net.Dialer;
+import io.herald.common.text.GoDuration;
+import io.herald.common.text.UntrustedJson;
 import io.herald.config.Endpoint;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ServerAddress;
-import io.herald.protocol.net.Dialer;
-import io.herald.protocol.text.GoDuration;
-import io.herald.protocol.text.UntrustedJson;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteOrder;
@@ -274,7 +274,7 @@ final class LookupdConnection extends AbstractOnMessageBehavior<LookupdConnectio
           ServerAddress.isValid(host, port)
               ? Optional.of(new Endpoint(host, port))
               : Optional.empty());
-    } catch (JacksonException refusal) {
+    } catch (JacksonException rejection) {
       onLost("it rejected " + IDENTIFY + ": " + reply);
     }
   }

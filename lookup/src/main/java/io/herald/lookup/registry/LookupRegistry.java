@@ -292,8 +292,9 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   public CompletionStage<Optional<TopicResponse>> whereToConsume(
       String topic, boolean withStandby) {
     int wanted = withStandby ? RegistryView.WITH_STANDBY : 1;
-    return refusing(topic, wanted, Set.of())
-        .thenApply(refusing -> view().whereToConsume(topic, NodeClock.instant(), refusing, wanted));
+    return rejecting(topic, wanted, Set.of())
+        .thenApply(
+            rejecting -> view().whereToConsume(topic, NodeClock.instant(), rejecting, wanted));
   }
 
   /**
@@ -333,12 +334,12 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   }
 
   /** Probes the nodes that a lookup would list, and then the replacements of those that fail. */
-  private CompletionStage<Set<NodeId>> refusing(String topic, int wanted, Set<NodeId> known) {
+  private CompletionStage<Set<NodeId>> rejecting(String topic, int wanted, Set<NodeId> known) {
     if (!isStoreShared()) {
       return CompletableFuture.completedFuture(known);
     }
-    Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
-    refusing.addAll(known);
+    Set<NodeId> rejecting = ConcurrentHashMap.newKeySet();
+    rejecting.addAll(known);
     return CompletableFuture.allOf(
             view().brokers(topic, NodeClock.instant(), known, wanted).stream()
                 .map(ProducerId::owner)
@@ -349,15 +350,15 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
                             .thenAccept(
                                 yes -> {
                                   if (!yes) {
-                                    refusing.add(node);
+                                    rejecting.add(node);
                                   }
                                 }))
                 .toArray(CompletableFuture<?>[]::new))
         .thenCompose(
             probed ->
-                refusing.equals(known)
+                rejecting.equals(known)
                     ? CompletableFuture.completedFuture(known)
-                    : refusing(topic, wanted, refusing));
+                    : rejecting(topic, wanted, rejecting));
   }
 
   /** Lookups share a node's outstanding probe, so they do not wait once it is overdue. */
@@ -432,8 +433,8 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
    * is down, unreachable or stopping.
    */
   public CompletionStage<Optional<TopicResponse>> whereToPublish(String topic) {
-    return refusing(topic, RegistryView.WITH_STANDBY, Set.of())
-        .thenApply(refusing -> view().whereToPublish(topic, NodeClock.instant(), refusing));
+    return rejecting(topic, RegistryView.WITH_STANDBY, Set.of())
+        .thenApply(rejecting -> view().whereToPublish(topic, NodeClock.instant(), rejecting));
   }
 
   @Override

@@ -67,23 +67,23 @@ public final class RegistryView {
 
   /** {@code GET /lookup}. With a shared store, the Herald nodes are those of {@link #brokers}. */
   Optional<LookupRegistry.TopicResponse> whereToConsume(
-      String topic, Instant now, Set<NodeId> refusing, int wanted) {
-    return answer(topic, chosen(topic, now, refusing, wanted));
+      String topic, Instant now, Set<NodeId> rejecting, int wanted) {
+    return answer(topic, chosen(topic, now, rejecting, wanted));
   }
 
   /** {@code GET /lookup?access=w}: excludes producers on nodes that are down or stopping. */
   Optional<LookupRegistry.TopicResponse> whereToPublish(
-      String topic, Instant now, Set<NodeId> refusing) {
-    Set<ProducerId> chosen = chosen(topic, now, refusing, WITH_STANDBY);
+      String topic, Instant now, Set<NodeId> rejecting) {
+    Set<ProducerId> chosen = chosen(topic, now, rejecting, WITH_STANDBY);
     chosen.removeIf(id -> !nodes.serving().contains(id.owner()));
     return answer(topic, chosen);
   }
 
-  private Set<ProducerId> chosen(String topic, Instant now, Set<NodeId> refusing, int wanted) {
+  private Set<ProducerId> chosen(String topic, Instant now, Set<NodeId> rejecting, int wanted) {
     Set<ProducerId> chosen = listed(topic, now);
     if (rules.everyNodeServes()) {
       chosen.removeIf(ProducerId::isBroker);
-      chosen.addAll(brokers(topic, now, refusing, wanted));
+      chosen.addAll(brokers(topic, now, rejecting, wanted));
     }
     return chosen;
   }
@@ -93,16 +93,16 @@ public final class RegistryView {
    * if these are fewer than {@code wanted}. If no node accepts clients, returns all, because some
    * may only be slow. Empty if the topic does not exist, because a consumer would create it.
    *
-   * @param refusing nodes that do not accept clients, although the cluster may not have detected
+   * @param rejecting nodes that do not accept clients, although the cluster may not have detected
    *     that yet
    */
-  List<ProducerId> brokers(String topic, Instant now, Set<NodeId> refusing, int wanted) {
+  List<ProducerId> brokers(String topic, Instant now, Set<NodeId> rejecting, int wanted) {
     TopicRows rows = parts.topic(topic);
     if (!rows.isStored() && rows.producers(TopicRows.TOPIC, ProducerId::isBroker).isEmpty()) {
       return List.of();
     }
     List<ProducerId> chosen = new ArrayList<>(listed(topic, now));
-    chosen.removeIf(id -> !isServingBroker(id) || refusing.contains(id.owner()));
+    chosen.removeIf(id -> !isServingBroker(id) || rejecting.contains(id.owner()));
     // This node is known to be alive. Beside a leader, all nodes must choose the same standby.
     ProducerId first = chosen.isEmpty() ? ProducerId.broker(nodes.self()) : chosen.get(0);
     List<ProducerId> standbys =
@@ -114,7 +114,7 @@ public final class RegistryView {
                     .thenComparing(Comparator.naturalOrder()))
             .toList();
     standbys.stream()
-        .filter(id -> !refusing.contains(id.owner()))
+        .filter(id -> !rejecting.contains(id.owner()))
         .limit(Math.max(0, wanted - chosen.size()))
         .forEach(chosen::add);
     return chosen.isEmpty() ? standbys : chosen;

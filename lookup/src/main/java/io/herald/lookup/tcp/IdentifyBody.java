@@ -3,9 +3,9 @@ package io.herald.lookup.tcp;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.common.text.UntrustedJson;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
-import io.herald.protocol.text.UntrustedJson;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -36,14 +36,14 @@ final class IdentifyBody {
 
   private IdentifyBody() {}
 
-  /** An {@code Identify}, or the {@code Refused} that nsqlookupd would return. */
+  /** An {@code Identify}, or the {@code Rejected} that nsqlookupd would return. */
   static LookupCommand parse(byte[] body, String remoteAddress) {
     try {
       // Decoded as text first: Go replaces invalid UTF-8, which Jackson would reject.
       JsonNode json = JSON.readTree(new String(body, StandardCharsets.UTF_8));
 
       if (!json.isObject() && !json.isNull()) {
-        return new LookupCommand.Refused(UNDECODED);
+        return new LookupCommand.Rejected(UNDECODED);
       }
       ProducerInfo producer = producer(json, remoteAddress);
       boolean complete =
@@ -52,7 +52,7 @@ final class IdentifyBody {
               && producer.httpPort() != 0
               && !producer.version().isEmpty();
       if (!complete) {
-        return new LookupCommand.Refused(INCOMPLETE);
+        return new LookupCommand.Rejected(INCOMPLETE);
       }
       if (Stream.of(
               producer.hostname(),
@@ -60,7 +60,7 @@ final class IdentifyBody {
               producer.topologyZone(),
               producer.topologyRegion())
           .anyMatch(text -> text.length() > TEXT_LENGTH_MAX)) {
-        return new LookupCommand.Refused(TOO_LONG);
+        return new LookupCommand.Rejected(TOO_LONG);
       }
       boolean isAddress =
           ServerAddress.isHost(producer.broadcastAddress())
@@ -68,9 +68,9 @@ final class IdentifyBody {
               && isPort(producer.httpPort());
       return isAddress
           ? new LookupCommand.Identify(producer)
-          : new LookupCommand.Refused(BAD_ADDRESS);
+          : new LookupCommand.Rejected(BAD_ADDRESS);
     } catch (IOException | IllegalArgumentException e) {
-      return new LookupCommand.Refused(UNDECODED);
+      return new LookupCommand.Rejected(UNDECODED);
     }
   }
 

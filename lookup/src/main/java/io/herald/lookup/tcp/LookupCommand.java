@@ -19,5 +19,5 @@ public sealed interface LookupCommand {
   record Ping() implements LookupCommand {}
 
   /** An invalid command. The error is sent with one byte per char, and the connection is closed. */
-  record Refused(String error) implements LookupCommand {}
+  record Rejected(String error) implements LookupCommand {}
 }

@@ -57,7 +57,7 @@ public final class LookupCommandDecoder {
 
   /**
    * Returns the commands completed by these bytes, in order. Decoding stops after a {@code
-   * Refused}.
+   * Rejected}.
    */
   public List<LookupCommand> decode(ByteBuffer bytes) {
     List<LookupCommand> commands = new ArrayList<>();
@@ -74,9 +74,9 @@ public final class LookupCommandDecoder {
     Expecting missing = expecting;
     expecting = Expecting.NOTHING;
     if (missing == Expecting.BODY_SIZE) {
-      return List.of(new LookupCommand.Refused("E_BAD_BODY IDENTIFY failed to read body size"));
+      return List.of(new LookupCommand.Rejected("E_BAD_BODY IDENTIFY failed to read body size"));
     } else if (missing == Expecting.BODY) {
-      return List.of(new LookupCommand.Refused(BODY_UNREAD));
+      return List.of(new LookupCommand.Rejected(BODY_UNREAD));
     }
     return List.of();
   }
@@ -121,7 +121,7 @@ public final class LookupCommandDecoder {
     if (magic.getInt() == MAGIC) {
       expecting = Expecting.LINE;
     } else {
-      refuse("E_BAD_PROTOCOL", commands);
+      reject("E_BAD_PROTOCOL", commands);
     }
   }
 
@@ -133,7 +133,7 @@ public final class LookupCommandDecoder {
         return;
       }
       if (held.size() == LINE_BYTES_MAX) {
-        refuse("E_INVALID line too long", commands);
+        reject("E_INVALID line too long", commands);
         return;
       }
       held.write(next);
@@ -146,13 +146,13 @@ public final class LookupCommandDecoder {
       case "PING" -> commands.add(new LookupCommand.Ping());
       case "IDENTIFY" -> {
         if (identified) {
-          refuse("E_INVALID cannot IDENTIFY again", commands);
+          reject("E_INVALID cannot IDENTIFY again", commands);
         } else {
           expecting = Expecting.BODY_SIZE;
         }
       }
       case "REGISTER", "UNREGISTER" -> onRegistration(words, commands);
-      default -> refuse("E_INVALID invalid command " + words[0], commands);
+      default -> reject("E_INVALID invalid command " + words[0], commands);
     }
   }
 
@@ -160,13 +160,13 @@ public final class LookupCommandDecoder {
     String topic = words.length > 1 ? words[1] : "";
     String channel = words.length > 2 ? words[2] : "";
     if (!identified) {
-      refuse("E_INVALID client must IDENTIFY", commands);
+      reject("E_INVALID client must IDENTIFY", commands);
     } else if (words.length == 1) {
-      refuse("E_INVALID " + words[0] + " insufficient number of params", commands);
+      reject("E_INVALID " + words[0] + " insufficient number of params", commands);
     } else if (!TopicName.isValid(topic)) {
-      refuse("E_BAD_TOPIC %s topic name '%s' is not valid".formatted(words[0], topic), commands);
+      reject("E_BAD_TOPIC %s topic name '%s' is not valid".formatted(words[0], topic), commands);
     } else if (!channel.isEmpty() && !ChannelName.isValid(channel)) {
-      refuse(
+      reject(
           "E_BAD_CHANNEL %s channel name '%s' is not valid".formatted(words[0], channel), commands);
     } else {
       Registration registration = new Registration(topic, channel);
@@ -179,9 +179,9 @@ public final class LookupCommandDecoder {
 
   private void onBodySize(int bytes, List<LookupCommand> commands) {
     if (bytes < 0 || bytes > BODY_BYTES_MAX) {
-      refuse(BODY_UNREAD, commands);
+      reject(BODY_UNREAD, commands);
     } else if (bytes == 0) {
-      refuse(IdentifyBody.UNDECODED, commands); // an empty body is not valid JSON
+      reject(IdentifyBody.UNDECODED, commands); // an empty body is not valid JSON
     } else {
       bodyBytes = bytes;
       expecting = Expecting.BODY;
@@ -190,8 +190,8 @@ public final class LookupCommandDecoder {
 
   private void onBody(byte[] body, List<LookupCommand> commands) {
     LookupCommand command = IdentifyBody.parse(body, remoteAddress);
-    if (command instanceof LookupCommand.Refused refused) {
-      refuse(refused.error(), commands);
+    if (command instanceof LookupCommand.Rejected rejected) {
+      reject(rejected.error(), commands);
     } else {
       identified = true;
       expecting = Expecting.LINE;
@@ -199,9 +199,9 @@ public final class LookupCommandDecoder {
     }
   }
 
-  private void refuse(String error, List<LookupCommand> commands) {
+  private void reject(String error, List<LookupCommand> commands) {
     expecting = Expecting.NOTHING;
     held.reset();
-    commands.add(new LookupCommand.Refused(error));
+    commands.add(new LookupCommand.Rejected(error));
   }
 }

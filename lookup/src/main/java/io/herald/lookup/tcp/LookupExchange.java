@@ -36,9 +36,9 @@ record LookupExchange(String remoteAddress, byte[] identifyAnswer, long serial) 
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     Iterator<Boolean> made = found.iterator();
     for (LookupCommand command : commands) {
-      if (command instanceof LookupCommand.Refused refused) {
-        reply(refused.error(), replies);
-        return new Answer(replies.toByteArray(), Optional.of(refused.error()));
+      if (command instanceof LookupCommand.Rejected rejected) {
+        reply(rejected.error(), replies);
+        return new Answer(replies.toByteArray(), Optional.of(rejected.error()));
       } else if (command instanceof LookupCommand.Ping) {
         reply("OK", replies);
       } else if (!made.next()) {

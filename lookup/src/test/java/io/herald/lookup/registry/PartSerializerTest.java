@@ -71,17 +71,17 @@ class PartSerializerTest {
       assertThatThrownBy(() -> serializer.fromBinary(cut, "P2"))
           .isInstanceOf(NotSerializableException.class);
     }
-    int refusedCount = 0;
+    int rejectedCount = 0;
     for (int round = 0; round < 2_000; round++) {
       byte[] mutated = whole.clone();
       mutated[random.nextInt(mutated.length)] = (byte) random.nextInt(256);
       try {
         assertThat(serializer.fromBinary(mutated, "P2")).isInstanceOf(ReplicatedPart.class);
-      } catch (NotSerializableException refused) {
-        refusedCount++;
+      } catch (NotSerializableException rejected) {
+        rejectedCount++;
       }
     }
-    assertThat(refusedCount).isBetween(100, 1_999);
+    assertThat(rejectedCount).isBetween(100, 1_999);
     assertThatThrownBy(() -> serializer.fromBinary(whole, "P0"))
         .isInstanceOf(NotSerializableException.class);
   }

@@ -135,7 +135,7 @@ class RegistryViewTest {
     assertThat(forConsumers(Set.of(), 2)).as("standby=true").containsExactly("one", "two");
     assertThat(forConsumers(Set.of(HERE), 2)).as("the standby is stopping").containsExactly("two");
     assertThat(forConsumers(Set.of(THERE), 1)).as("paused").containsExactly("one");
-    assertThat(forConsumers(members, 1)).as("all seem to refuse").containsExactly("one", "two");
+    assertThat(forConsumers(members, 1)).as("all seem to reject").containsExactly("one", "two");
     serving = Set.of(HERE);
     assertThat(forConsumers(Set.of(), 1)).as("unreachable").containsExactly("one");
     members = serving;
@@ -421,8 +421,8 @@ class RegistryViewTest {
     return addresses(view().lookup(topic, now));
   }
 
-  private List<String> forConsumers(Set<NodeId> refusing, int wanted) {
-    return addresses(view().whereToConsume("t", START, refusing, wanted));
+  private List<String> forConsumers(Set<NodeId> rejecting, int wanted) {
+    return addresses(view().whereToConsume("t", START, rejecting, wanted));
   }
 
   private static List<String> addresses(Optional<LookupRegistry.TopicResponse> answer) {

@@ -55,7 +55,7 @@ class LookupCommandDecoderTest {
   @Test
   void anEmptyLineIsAnInvalidCommand() {
     assertThat(new LookupCommandDecoder("r:1").decode(bytes("  V1\n")))
-        .containsExactly(new LookupCommand.Refused("E_INVALID invalid command "));
+        .containsExactly(new LookupCommand.Rejected("E_INVALID invalid command "));
   }
 
   @Test
@@ -65,7 +65,7 @@ class LookupCommandDecoderTest {
     String line = "x".repeat(LookupCommandDecoder.LINE_BYTES_MAX);
     assertThat(decoder.decode(bytes(line))).isEmpty();
     assertThat(decoder.decode(bytes("x")))
-        .containsExactly(new LookupCommand.Refused("E_INVALID line too long"));
+        .containsExactly(new LookupCommand.Rejected("E_INVALID line too long"));
     assertThat(decoder.decode(bytes("PING\n"))).as("nothing follows an error").isEmpty();
   }
 
@@ -75,7 +75,7 @@ class LookupCommandDecoderTest {
       LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
       decoder.decode(bytes("  V1IDENTIFY\n"));
       assertThat(decoder.decode(ByteBuffer.allocate(4).putInt(size).flip()))
-          .containsExactly(new LookupCommand.Refused("E_BAD_BODY IDENTIFY failed to read body"));
+          .containsExactly(new LookupCommand.Rejected("E_BAD_BODY IDENTIFY failed to read body"));
     }
   }
 
@@ -83,7 +83,8 @@ class LookupCommandDecoderTest {
   void binaryBytesAreQuotedUnchanged() {
     LookupCommandDecoder decoder = new LookupCommandDecoder("r:1");
     assertThat(decoder.decode(bytes("  V1\u00ff\u0000\u00fe\n")))
-        .containsExactly(new LookupCommand.Refused("E_INVALID invalid command \u00ff\u0000\u00fe"));
+        .containsExactly(
+            new LookupCommand.Rejected("E_INVALID invalid command \u00ff\u0000\u00fe"));
   }
 
   private static LookupCommand example(Class<?> kind) {

@@ -78,7 +78,7 @@ class LookupMalformedInputTest {
   @Test
   void everyConnectionGetsRepliesAndIsClosed() throws IOException {
     Random random = new Random(SEED);
-    int refusedCount = 0;
+    int rejectedCount = 0;
     int okCount = 0;
     for (int i = 0; i < CONNECTIONS; i++) {
       byte[] input = input(random);
@@ -86,11 +86,11 @@ class LookupMalformedInputTest {
         peer.send(input);
         peer.endOutput();
         List<String> replies = replies(peer.rest(), "seed " + SEED + ", connection " + i);
-        refusedCount += replies.stream().anyMatch(reply -> reply.startsWith("E_")) ? 1 : 0;
+        rejectedCount += replies.stream().anyMatch(reply -> reply.startsWith("E_")) ? 1 : 0;
         okCount += replies.contains("OK") ? 1 : 0;
       }
     }
-    assertThat(refusedCount).as("the input is malformed").isGreaterThan(CONNECTIONS / 2);
+    assertThat(rejectedCount).as("the input is malformed").isGreaterThan(CONNECTIONS / 2);
     assertThat(okCount).as("and some of it is not").isGreaterThan(CONNECTIONS / 10);
     Await.until("no node is registered", () -> node.lookup().nodes(), Collection::isEmpty);
     assertThat(node.lookup().debug()).isEmpty();

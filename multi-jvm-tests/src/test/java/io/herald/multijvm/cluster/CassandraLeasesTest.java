@@ -4,8 +4,8 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
@@ -51,18 +51,18 @@ class CassandraLeasesTest {
     try (Node first = new Node(keyspace, FIRST);
         Node second = new Node(keyspace, SECOND)) {
       first.start();
-      Ownership one = first.awaitShard(0);
+      LeaderEpoch one = first.awaitShard(0);
 
       second.start();
       second.awaitShard(1);
       Await.until("the first knows the second", LIMIT, first.leadership::nodes, n -> n.size() == 2);
       first.leadership.transfer(0, SECOND).toCompletableFuture().get(LIMIT.toSeconds(), SECONDS);
-      Ownership two = second.awaitShard(0);
+      LeaderEpoch two = second.awaitShard(0);
       assertThat(one.isValid()).as("transferred").isFalse();
       assertThat(two.epoch()).isGreaterThan(one.epoch());
 
       second.crash();
-      Ownership three = first.awaitShard(0);
+      LeaderEpoch three = first.awaitShard(0);
       assertThat(two.isValid()).as("its lease has expired").isFalse();
       assertThat(three.epoch()).isGreaterThan(two.epoch());
 
@@ -82,7 +82,7 @@ class CassandraLeasesTest {
     private final CassandraConnection connection;
     private final LeaseThread thread = new LeaseThread();
     private final LeaseLeadership leadership;
-    private final Map<Integer, Ownership> led = new ConcurrentHashMap<>();
+    private final Map<Integer, LeaderEpoch> led = new ConcurrentHashMap<>();
 
     Node(String keyspace, Endpoint self) throws Exception {
       String address = CASSANDRA.process().address();
@@ -103,7 +103,7 @@ class CassandraLeasesTest {
       var unused = leadership.start(() -> Set.of(FIRST, SECOND), TransferDamper.detached());
     }
 
-    Ownership awaitShard(int shard) throws Exception {
+    LeaderEpoch awaitShard(int shard) throws Exception {
       return Await.until(
           "it leads shard " + shard, LIMIT, () -> led.get(shard), o -> o != null && o.isValid());
     }
@@ -114,8 +114,8 @@ class CassandraLeasesTest {
     }
 
     @Override
-    public void elected(int shard, Ownership ownership) {
-      led.put(shard, ownership);
+    public void elected(int shard, LeaderEpoch leaderEpoch) {
+      led.put(shard, leaderEpoch);
     }
 
     @Override

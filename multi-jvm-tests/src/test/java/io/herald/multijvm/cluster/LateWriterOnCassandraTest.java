@@ -8,7 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
-import io.herald.cluster.leadership.Ownership;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.persistence.cassandra.CassandraConfig;
@@ -130,7 +130,7 @@ class LateWriterOnCassandraTest {
     }
   }
 
-  private record Owner(long epoch) implements Ownership {
+  private record Owner(long epoch) implements LeaderEpoch {
     @Override
     public boolean isValid() {
       return true;

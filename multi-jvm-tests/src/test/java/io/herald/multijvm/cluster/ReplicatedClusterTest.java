@@ -80,7 +80,7 @@ class ReplicatedClusterTest {
     killAll();
     HeraldTool.run("verify", "--data-path=" + first.dataPath());
     first.startReplicated();
-    first.expectRefusals("a leader needs the votes of 2 of the 3 replicas");
+    first.expectRejections("a leader needs the votes of 2 of the 3 replicas");
   }
 
   /** Returns the offsets that the node had reached after its backup. */
@@ -107,11 +107,11 @@ class ReplicatedClusterTest {
   private void formCluster() throws Exception {
     String reason = "a new cluster needs a response from every seed";
     second.startReplicated();
-    second.expectRefusals(reason);
+    second.expectRejections(reason);
     for (String check : List.of("/verify", "/verify/replicas?start=true")) {
-      HttpProbe.Response refusal = second.http.get(check);
-      assertThat(refusal.text()).contains(reason);
-      assertThat(refusal.status()).isEqualTo(503);
+      HttpProbe.Response rejection = second.http.get(check);
+      assertThat(rejection.text()).contains(reason);
+      assertThat(rejection.status()).isEqualTo(503);
     }
     second.drain();
 
@@ -292,25 +292,25 @@ class ReplicatedClusterTest {
       }
     }
 
-    void expectRefusals(String reason) throws Exception {
+    void expectRejections(String reason) throws Exception {
       await(() -> isWaitingFor(reason));
       HttpProbe.Response ready = http.get("/ready");
       assertThat(ready.text()).contains("this node is starting", reason);
       assertThat(ready.status()).isEqualTo(503);
       // After an election timeout, a node that knows a topic's group explains that group's outage.
       String either = "this node is starting.*" + reason + "|Raft group \\d has no quorum";
-      for (HttpProbe.Response refusal :
+      for (HttpProbe.Response rejection :
           List.of(
-              http.post("/pub?topic=t", "refused"),
+              http.post("/pub?topic=t", "rejected"),
               http.post("/topic/create?topic=t"),
               http.post("/channel/empty?topic=t&channel=c"))) {
-        assertThat(refusal.text()).containsPattern(either);
-        assertThat(refusal.status()).isEqualTo(503);
+        assertThat(rejection.text()).containsPattern(either);
+        assertThat(rejection.status()).isEqualTo(503);
       }
       assertThat(http.get("/backup").text()).contains("NO_BACKUP", reason);
       assertThat(new HttpProbe(lookup).post("/cluster/remove?node=" + text(cluster)).text())
           .contains("CANNOT_LEAVE", reason);
-      assertThat(reply(CommandBytes.pub("t", "refused".getBytes(UTF_8))))
+      assertThat(reply(CommandBytes.pub("t", "rejected".getBytes(UTF_8))))
           .contains("E_PUB_FAILED")
           .containsPattern(either);
       assertThat(reply(CommandBytes.sub("t", "c")))

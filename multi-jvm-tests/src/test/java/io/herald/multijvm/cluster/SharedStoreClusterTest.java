@@ -213,12 +213,12 @@ class SharedStoreClusterTest {
 
   @Test
   void wrongOrMissingCredentialsAreNotRetried() {
-    String refusal = "Cassandra at " + cassandra.address() + " rejected the credentials: ";
+    String rejection = "Cassandra at " + cassandra.address() + " rejected the credentials: ";
     assertThatThrownBy(() -> open("herald", "wrong"))
-        .hasMessageStartingWith(refusal)
+        .hasMessageStartingWith(rejection)
         .hasMessageContaining("Provided username herald and/or password are incorrect");
     assertThatThrownBy(() -> open("", ""))
-        .hasMessageStartingWith(refusal)
+        .hasMessageStartingWith(rejection)
         .hasMessageContaining("requires authentication");
   }
 
@@ -244,7 +244,7 @@ class SharedStoreClusterTest {
         .contains(seed, ". To join them, use one of them as --cluster-seed");
     FailedStart.expect(
         options.withHerald("--cluster-seed", seed), gaveUp + "no response from " + seed);
-    assertThat(nodes.get(0).logged("Refused a connection to the cluster port")).isNotEmpty();
+    assertThat(nodes.get(0).logged("Rejected a connection to the cluster port")).isNotEmpty();
     expectUndisturbed();
   }
 

@@ -81,11 +81,11 @@ record Availability(Stage stage) {
   }
 
   /** A node without a quorum must keep its ports open, and reject publishes with the reason. */
-  void expectRefusal(ClusterNode node) throws Exception {
+  void expectRejection(ClusterNode node) throws Exception {
     List<Check> checks = new ArrayList<>();
-    checks.add(() -> refusal(node.http().get("/ready")));
+    checks.add(() -> rejection(node.http().get("/ready")));
     for (String topic : topics()) {
-      checks.add(() -> refusal(node.http().post("/pub?topic=" + topic, "rejected")));
+      checks.add(() -> rejection(node.http().post("/pub?topic=" + topic, "rejected")));
     }
     expect(node + " rejects publishes with the reason", FAILOVER_LIMIT, checks);
     expect(node + " keeps its ports open", FAILOVER_LIMIT, List.of(() -> closedPort(node)));
@@ -275,7 +275,7 @@ record Availability(Stage stage) {
         .toList();
   }
 
-  private static Optional<String> refusal(HttpProbe.Response answer) {
+  private static Optional<String> rejection(HttpProbe.Response answer) {
     return answer.status() == 503 && REASON.matcher(answer.text()).find()
         ? Optional.empty()
         : Optional.of(answer.response().uri() + ": " + answer.status() + " " + answer.text());

@@ -43,7 +43,7 @@ final class CassandraFaults {
           nodes.forEach(node -> node.wayToCassandra().rules(ProxyRules.SILENT));
           availability.expectNoAcknowledgment("without Cassandra");
           stage.go(4000, 4000);
-          nodes.forEach(node -> node.wayToCassandra().refuse());
+          nodes.forEach(node -> node.wayToCassandra().reject());
           for (ClusterNode node : nodes) {
             availability.expectNotReady(node);
           }

@@ -127,7 +127,7 @@ class MembershipTest {
       phase("lose a disk, and repair", this::loseOne);
       phase("replace it at the same address", cluster::recover);
       phase("lose two, recover, and add two", this::loseTwo);
-      phase("refuse the lost nodes", this::refuseLostNodes);
+      phase("reject the lost nodes", this::rejectLostNodes);
       phase("shrink to three", this::shrink);
       phase("fuzz every port", () -> PortFuzzer.fuzz(entry, random.nextLong()));
     }
@@ -302,7 +302,7 @@ class MembershipTest {
     }
 
     /** Together, they are a majority of their former groups. */
-    private void refuseLostNodes() throws Exception {
+    private void rejectLostNodes() throws Exception {
       forAll(
           lost, node -> assertThatThrownBy(node::start).hasMessageContaining("has been removed"));
     }

@@ -59,7 +59,7 @@ final class NetworkFaults {
             dropBothWays(stage, leader, other);
           }
           new Availability(stage).expectThrough(others, "after the isolation");
-          new Availability(stage).expectRefusal(leader);
+          new Availability(stage).expectRejection(leader);
           return others;
         });
   }
@@ -103,7 +103,7 @@ final class NetworkFaults {
               stage.cluster().network().dropLarge(other.index(), leader.index());
             }
           }
-          new Availability(stage).expectRefusal(leader);
+          new Availability(stage).expectRejection(leader);
           return others;
         });
   }

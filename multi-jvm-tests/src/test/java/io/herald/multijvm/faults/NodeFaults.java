@@ -102,7 +102,7 @@ final class NodeFaults {
             node.kill9();
             stage.go(0, 2000);
           }
-          availability.expectRefusal(survivor);
+          availability.expectRejection(survivor);
           stage.any(killed).start();
           availability.expectThrough(stage.cluster().running(), "after the restart of one");
           stage.cluster().recover();

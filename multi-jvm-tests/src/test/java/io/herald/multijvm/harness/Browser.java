@@ -58,8 +58,8 @@ public final class Browser implements AutoCloseable {
     page.onPageError(complaints::add);
     page.onConsoleMessage(
         message -> {
-          boolean isRefusal = message.text().startsWith("Failed to load resource");
-          if (message.type().equals("error") && !isRefusal) {
+          boolean isRejection = message.text().startsWith("Failed to load resource");
+          if (message.type().equals("error") && !isRejection) {
             complaints.add(message.text());
           }
         });

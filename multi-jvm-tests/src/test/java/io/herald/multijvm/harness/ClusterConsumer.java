@@ -40,9 +40,9 @@ public final class ClusterConsumer implements Closeable {
         ReceivedMessage message = connection.delivery();
         connection.fin(message.id());
         return message;
-      } catch (BrokerRejectedException refused) {
-        if (!refused.code().equals("E_FIN_FAILED")) {
-          throw refused;
+      } catch (BrokerRejectedException rejected) {
+        if (!rejected.code().equals("E_FIN_FAILED")) {
+          throw rejected;
         }
       }
     }

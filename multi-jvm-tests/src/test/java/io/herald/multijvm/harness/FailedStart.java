@@ -22,9 +22,9 @@ public final class FailedStart {
    * @return its whole output, preceded by one line
    */
   public static AbstractStringAssert<?> expect(LaunchOptions options, String reason) {
-    Throwable refusal = catchThrowable(() -> BrokerProcess.start(options));
-    assertThat(refusal).as("it has started").isNotNull();
-    String output = refusal.getMessage();
+    Throwable rejection = catchThrowable(() -> BrokerProcess.start(options));
+    assertThat(rejection).as("it has started").isNotNull();
+    String output = rejection.getMessage();
     assertThat(output).startsWith("ended with 1:\n");
     assertThat(output.lines().skip(LINES_BEFORE).filter(FailedStart::isLast))
         .singleElement(InstanceOfAssertFactories.STRING)

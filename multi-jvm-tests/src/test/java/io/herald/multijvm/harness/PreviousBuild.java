@@ -35,6 +35,7 @@ public final class PreviousBuild {
           "client",
           "cluster",
           "cluster-config",
+          "common",
           "console",
           "http-api",
           "lookup",

@@ -296,7 +296,7 @@ class ClientTest {
                   .send(topic, body(2))
                   .handle((result, failure) -> failure == null)
                   .get(Await.limitMillis(), TimeUnit.MILLISECONDS));
-      proxy.refuse();
+      proxy.reject();
       CompletableFuture<?> late = producer.send(topic, body(3));
       Await.until(
           "it waits",

@@ -36,12 +36,12 @@ class FlumeTest {
 
   private static final int MESSAGES = 20_000;
   private static final Duration LIMIT = Duration.ofMinutes(2);
-  private static final String REFUSED = "was permanently rejected; the sink is blocked";
+  private static final String REJECTED = "was permanently rejected; the sink is blocked";
 
   private final String from = BROKER.topic();
   private final String to = BROKER.topic();
 
-  private ChildProcess startAgent(Path home, boolean dropsRefused) throws Exception {
+  private ChildProcess startAgent(Path home, boolean dropsRejected) throws Exception {
     int port = BROKER.process().tcp().getPort();
     return startAgent(
         home,
@@ -62,7 +62,7 @@ class FlumeTest {
         a.sinks.nsq.dropRejected = %4$s
         a.sinks.nsq.channel = disk
         """
-            .formatted(port, from, home, dropsRefused));
+            .formatted(port, from, home, dropsRejected));
   }
 
   private static ChildProcess startAgent(Path home, String properties) throws Exception {
@@ -120,7 +120,7 @@ class FlumeTest {
       producer.send(Publication.of(from, new byte[1]).withHeader("to", "no topic!")).join();
       publish(producer, MESSAGES / 2, MESSAGES / 2 + 10);
 
-      awaitRefusals(agent, 3);
+      awaitRejections(agent, 3);
       assertThat(storedBodies()).as("what is stored is not sent again").doesNotHaveDuplicates();
 
       agent.kill9();
@@ -227,7 +227,7 @@ class FlumeTest {
     return BROKER.http().topicStats(topic).path("message_count").asInt();
   }
 
-  private static void awaitRefusals(ChildProcess agent, int count) throws Exception {
-    Await.until(agent::logTail, LIMIT, () -> agent.linesWith(REFUSED).size() >= count);
+  private static void awaitRejections(ChildProcess agent, int count) throws Exception {
+    Await.until(agent::logTail, LIMIT, () -> agent.linesWith(REJECTED).size() >= count);
   }
 }

@@ -245,7 +245,7 @@ class PipeTest {
   @Test
   void neitherAPublishLimitNorAMissingSnappyLibraryStopsThePipe() throws Exception {
     start(List.of(), List.of(), "-Dorg.xerial.snappy.tempdir=/dev/null/unusable");
-    for (String whenLimited : List.of("wait", "refuse")) {
+    for (String whenLimited : List.of("wait", "reject")) {
       TopicDeclaration.of(to)
           .with("publish-rate", 2_000)
           .with("when-limited", whenLimited)

@@ -38,13 +38,13 @@ class ConnectionLimitsTest {
               .withHerald("--max-connections-per-address", "2"));
 
   private final List<Socket> sockets = new ArrayList<>();
-  private long refusedBefore;
-  private long refusedPerAddressBefore;
+  private long rejectedBefore;
+  private long rejectedPerAddressBefore;
 
   @BeforeEach
   void count() throws Exception {
-    refusedBefore = counter("refused_total");
-    refusedPerAddressBefore = counter("refused_per_address");
+    rejectedBefore = counter("rejected_total");
+    rejectedPerAddressBefore = counter("rejected_per_address");
   }
 
   @AfterEach
@@ -60,10 +60,10 @@ class ConnectionLimitsTest {
     connected("127.0.0.1");
     Socket second = connected("127.0.0.1");
 
-    assertThat(refused("127.0.0.1")).isEqualTo("too many connections from this address");
+    assertThat(rejected("127.0.0.1")).isEqualTo("too many connections from this address");
     connected("127.0.0.2");
-    assertThat(counter("refused_per_address") - refusedPerAddressBefore).isEqualTo(1);
-    assertThat(counter("refused_total") - refusedBefore).isZero();
+    assertThat(counter("rejected_per_address") - rejectedPerAddressBefore).isEqualTo(1);
+    assertThat(counter("rejected_total") - rejectedBefore).isZero();
 
     second.close();
     Await.until("there is room for one more", () -> isTaken("127.0.0.1"), isTaken -> isTaken);
@@ -75,9 +75,9 @@ class ConnectionLimitsTest {
     connected("127.0.0.2");
     connected("127.0.0.3");
 
-    assertThat(refused("127.0.0.4")).isEqualTo("too many connections");
-    assertThat(counter("refused_total") - refusedBefore).isEqualTo(1);
-    assertThat(counter("refused_per_address") - refusedPerAddressBefore).isZero();
+    assertThat(rejected("127.0.0.4")).isEqualTo("too many connections");
+    assertThat(counter("rejected_total") - rejectedBefore).isEqualTo(1);
+    assertThat(counter("rejected_per_address") - rejectedPerAddressBefore).isZero();
 
     first.close();
     Await.until("there is room for one more", () -> isTaken("127.0.0.4"), isTaken -> isTaken);
@@ -95,19 +95,19 @@ class ConnectionLimitsTest {
     connected("127.0.0.4");
     assertThat(frame(silent)).isEqualTo("E_TOO_MANY_CONNECTIONS too many connections");
     connected("127.0.0.5");
-    assertThat(refused("127.0.0.6")).isEqualTo("too many connections");
-    assertThat(counter("refused_total") - refusedBefore).isEqualTo(3);
+    assertThat(rejected("127.0.0.6")).isEqualTo("too many connections");
+    assertThat(counter("rejected_total") - rejectedBefore).isEqualTo(3);
   }
 
   @Test
-  void manyRefusedConnectionsLeakNothingAndDoNotAffectOtherClients() throws Exception {
+  void manyRejectedConnectionsLeakNothingAndDoNotAffectOtherClients() throws Exception {
     connected("127.0.0.1");
     Socket served = connected("127.0.0.1");
     for (int i = 0; i < 300; i++) {
-      refused("127.0.0.1");
+      rejected("127.0.0.1");
     }
 
-    assertThat(counter("refused_per_address") - refusedPerAddressBefore).isEqualTo(300);
+    assertThat(counter("rejected_per_address") - rejectedPerAddressBefore).isEqualTo(300);
     served.getOutputStream().write(PUB.substring(4).getBytes(US_ASCII));
     assertThat(frame(served)).isEqualTo("OK");
     Await.until(
@@ -129,12 +129,12 @@ class ConnectionLimitsTest {
       socket.getOutputStream().write(PUB.getBytes(US_ASCII));
       return frame(socket).equals("OK");
     } catch (SocketException e) {
-      return false; // refused, and reset because it had sent something
+      return false; // rejected, and reset because it had sent something
     }
   }
 
   /** Sends nothing, because unread data could trigger a reset that discards the response. */
-  private static String refused(String from) throws IOException {
+  private static String rejected(String from) throws IOException {
     try (Socket socket = connect(from)) {
       String error = frame(socket);
       assertThat(error).startsWith("E_TOO_MANY_CONNECTIONS ");

@@ -85,6 +85,6 @@ class FewOpenFilesTest {
               }
             });
     JsonNode stats = new HttpProbe(node.http()).get("/stats?format=json").json();
-    assertThat(stats.at("/connections/refused_total").asInt()).isPositive();
+    assertThat(stats.at("/connections/rejected_total").asInt()).isPositive();
   }
 }

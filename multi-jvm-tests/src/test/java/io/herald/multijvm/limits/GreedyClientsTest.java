@@ -184,9 +184,9 @@ class GreedyClientsTest {
   void onlyPublishesThatCanBeReadBackAreStored() throws Exception {
     HttpProbe http = BROKER.http();
     String topic = BROKER.topic();
-    HttpProbe.Response refused = http.post("/mpub?topic=" + topic, "a\n".repeat(2_621_440));
-    assertThat(refused.status()).isEqualTo(413);
-    assertThat(refused.text()).contains("messages in one publish");
+    HttpProbe.Response rejected = http.post("/mpub?topic=" + topic, "a\n".repeat(2_621_440));
+    assertThat(rejected.status()).isEqualTo(413);
+    assertThat(rejected.text()).contains("messages in one publish");
     assertThat(http.post("/mpub?topic=" + topic, "a\n".repeat(750_000)).status()).isEqualTo(200);
 
     ExecutorService readers = Executors.newFixedThreadPool(6);
@@ -221,7 +221,7 @@ class GreedyClientsTest {
         ByteBuffer left = (ByteBuffer) client.attachment();
         try {
           ((SocketChannel) client.channel()).write(left);
-        } catch (IOException refused) {
+        } catch (IOException rejected) {
           left.position(left.limit());
         }
         if (!left.hasRemaining()) {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 @Tag("long")
 class ManyTopicsTest {
-  private static final String REFUSAL = "cannot create more topics or channels";
+  private static final String REJECTION = "cannot create more topics or channels";
 
   @Test
   void clientsCannotExhaustMemoryWithTopicsAndExistingTopicsKeepWorking() throws Exception {
@@ -43,9 +43,9 @@ class ManyTopicsTest {
         answer = http.post("/topic/create?topic=topic" + created);
       }
       assertThat(created).as("the rest of the budget, and one minimum").isBetween(85, 125);
-      assertThat(answer.text()).contains(REFUSAL);
-      assertThat(http.post("/channel/create?topic=orders&channel=new").text()).contains(REFUSAL);
-      assertThat(node.logged(REFUSAL)).isNotEmpty();
+      assertThat(answer.text()).contains(REJECTION);
+      assertThat(http.post("/channel/create?topic=orders&channel=new").text()).contains(REJECTION);
+      assertThat(node.logged(REJECTION)).isNotEmpty();
 
       consumer.sub("orders", "billing");
       consumer.rdy(1);

@@ -317,10 +317,10 @@ class SmallHeapTest {
         "its channels are known",
         () ->
             BROKER.lookup().get("/channels?topic=inherited").json().path("channels").size() == 10);
-    HttpProbe.Response refused =
+    HttpProbe.Response rejected =
         BROKER.http().post("/topic/create?topic=inherited&partition_num=1024");
-    assertThat(refused.status()).isEqualTo(503);
-    assertThat(refused.text()).contains(NO_ROOM);
+    assertThat(rejected.status()).isEqualTo(503);
+    assertThat(rejected.text()).contains(NO_ROOM);
     ok(BROKER.http().post("/topic/create?topic=inherited"));
   }
 }

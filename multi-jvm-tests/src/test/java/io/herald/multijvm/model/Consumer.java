@@ -46,7 +46,7 @@ import java.util.regex.Pattern;
 final class Consumer {
   private static final int TIMEOUT_MILLIS = 20_000;
   private static final int READY = 50;
-  private static final Pattern REFUSAL = Pattern.compile("E_\\w+_FAILED \\w+ (\\p{XDigit}{16}) ");
+  private static final Pattern REJECTION = Pattern.compile("E_\\w+_FAILED \\w+ (\\p{XDigit}{16}) ");
   private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
 
   /** Without a limit on attempts, a poison message would otherwise use a whole core. */
@@ -193,15 +193,15 @@ final class Consumer {
     } else if (frame.type() == Frame.MESSAGE) {
       handle(frame.delivery());
     } else {
-      Matcher refusal = REFUSAL.matcher(frame.text());
+      Matcher rejection = REJECTION.matcher(frame.text());
       Receipt receipt =
-          refusal.lookingAt()
-              ? received.get(HexFormat.fromHexDigitsToLong(refusal.group(1)))
+          rejection.lookingAt()
+              ? received.get(HexFormat.fromHexDigitsToLong(rejection.group(1)))
               : null;
       if (receipt == null) {
         run.note(session + " got " + frame.text());
       } else {
-        run.history.refused(receipt, frame.text());
+        run.history.rejected(receipt, frame.text());
       }
     }
   }
@@ -279,7 +279,7 @@ final class Consumer {
       NodeRuntime runtime = NodeRuntime.current();
       runtime.await(
           runtime.completeAfter(Duration.ofMillis(Await.limitMillis()), reader.copy(), null));
-      // The refusal of a FIN that came after its timeout may not have arrived.
+      // The rejection of a FIN that came after its timeout may not have arrived.
       if (!isBroken && !step.options().containsKey("timeout")) {
         session.wasHeard();
       }

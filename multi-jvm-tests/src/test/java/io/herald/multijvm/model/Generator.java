@@ -220,7 +220,7 @@ final class Generator {
           feature(
               "rate-limits",
               25,
-              "/topic/config a when-limited={overflow|overflow|refuse|wait} {publish-rate=40|publish-byte-rate=2MiB|}",
+              "/topic/config a when-limited={overflow|overflow|reject|wait} {publish-rate=40|publish-byte-rate=2MiB|}",
               "{/mpub|MPUB} T count={3|8} size={20|65000} low=true " + POISON,
               "{/topic/config T {when-limited={overflow|}|publish-limit-by={publisher|header:k}|overflow-share={0|50}|overflow-limit-bytes=2MiB {overflow-when-full=drop-oldest|}}|/channel/config T/C {rate-limit={200|}|rate-limit-bytes={8MiB|}}}"),
           feature(

@@ -54,13 +54,13 @@ class ConsoleTest {
       {"nodes": [], "problems": [], "alerts": ["Raft group 1 has no quorum."],
        "members": [{"name": "two", "address": "b:1", "status": "lost", "reachable": false}],
        "store_nodes": [{"address": "b:1", "state": "active", "responsive": false}],
-       "groups": [{"number": 1, "holds_messages": true, "bytes": 0, "problem": "no quorum",
+       "groups": [{"number": 1, "has_messages": true, "bytes": 0, "problem": "no quorum",
          "replicas": [{"address": "b:1", "state": "member", "online": false}]}]}
       """;
   private static final String DRY_RUN =
       """
       {"answers": {"a:2": {"remaining_nodes": 1, "groups": [{"number": 1, "address": "a:1",
-        "holds_messages": true, "source": "complete", "topics": ["orders"]}]}}}
+        "has_messages": true, "source": "complete", "topics": ["orders"]}]}}}
       """;
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
@@ -681,12 +681,12 @@ class ConsoleTest {
     page.getByLabel("max-attempts").fill("many");
     double top = page.locator("h1").boundingBox().y;
     page.keyboard().press("Enter");
-    Locator refusal = page.getByText("max-attempts: must be a whole number");
-    assertThat(refusal).isVisible();
+    Locator rejection = page.getByText("max-attempts: must be a whole number");
+    assertThat(rejection).isVisible();
     assertThat(page.locator("h1").boundingBox().y).as("nothing moves").isEqualTo(top);
     BROKER.http().post("/mpub?topic=" + topic, "x\n".repeat(4_321));
     assertThat(page.getByText("4,321").first()).isVisible();
-    assertThat(refusal).isVisible();
+    assertThat(rejection).isVisible();
     BROKER.http().post("/topic/delete?topic=" + topic);
     assertThat(page.getByText("there is no such topic")).isVisible();
     assertThat(page.getByText("4,321")).hasCount(0);
@@ -796,7 +796,7 @@ class ConsoleTest {
       page.getByPlaceholder("Token").fill("wrong");
       button(page, "Log in").click();
       assertThat(page.locator("input[name=token]:invalid")).isVisible();
-      Await.until("the refusal is audited", () -> !node.logged("POST /login").isEmpty());
+      Await.until("the rejection is audited", () -> !node.logged("POST /login").isEmpty());
       page.getByPlaceholder("Token").fill(token);
       button(page, "Log in").click();
 
@@ -813,11 +813,11 @@ class ConsoleTest {
       link(page, "secrets").click();
       assertThat(page.getByText("Published").first()).isVisible();
       assertThat(button(page, "Delete")).hasCount(0);
-      Object refusal =
+      Object rejection =
           page.evaluate(
               "fetch('do/topic/delete?topic=secrets', {method: 'POST'}).then(answer =>"
                   + " answer.status)");
-      assertThat(refusal).isEqualTo(403);
+      assertThat(rejection).isEqualTo(403);
 
       HttpProbe team = new HttpProbe(node.console(), limited);
       String self = team.get("/view/me").json().path("node").asText();

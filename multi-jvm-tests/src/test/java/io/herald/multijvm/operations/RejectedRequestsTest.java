@@ -127,7 +127,7 @@ class RejectedRequestsTest {
   @Test
   void aPublishLimitOnTcpAndOnTheFastPath() throws Exception {
     BROKER.http().change("/topic/create?topic=limited");
-    BROKER.http().change("/topic/config?topic=limited&publish-rate=1&when-limited=refuse");
+    BROKER.http().change("/topic/config?topic=limited&publish-rate=1&when-limited=reject");
     Await.until(
         "429", () -> BROKER.http().post("/mpub?topic=limited", "x\n".repeat(1000)).status() == 429);
     assertCounts(

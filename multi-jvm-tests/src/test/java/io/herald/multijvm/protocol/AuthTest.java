@@ -93,7 +93,7 @@ class AuthTest {
     }
   }
 
-  private static void isRefused(NsqConnection connection, String error) throws IOException {
+  private static void isRejected(NsqConnection connection, String error) throws IOException {
     Frame frame = connection.reply();
     assertThat(frame.text()).isEqualTo(error);
     assertThat(frame.type()).isEqualTo(Frame.ERROR);
@@ -136,11 +136,11 @@ class AuthTest {
   void anUnauthenticatedClientHasNoPermissions() throws Exception {
     try (NsqConnection connection = NsqConnection.open(broker.tcp())) {
       connection.send(CommandBytes.pub("orders", "x".getBytes(UTF_8)));
-      isRefused(connection, "E_AUTH_FIRST AUTH required before PUB");
+      isRejected(connection, "E_AUTH_FIRST AUTH required before PUB");
     }
     try (NsqConnection connection = NsqConnection.open(broker.tcp())) {
       connection.send(CommandBytes.sub("orders", "ch"));
-      isRefused(connection, "E_AUTH_FIRST AUTH required before SUB");
+      isRejected(connection, "E_AUTH_FIRST AUTH required before SUB");
     }
   }
 
@@ -153,12 +153,12 @@ class AuthTest {
       producer.send(CommandBytes.pub("bills", body));
       producer.send(CommandBytes.pub("orders", body));
       Expect.ok(producer);
-      isRefused(producer, "E_UNAUTHORIZED AUTH failed for PUB on \"bills\" \"\"");
+      isRejected(producer, "E_UNAUTHORIZED AUTH failed for PUB on \"bills\" \"\"");
     }
     try (NsqConnection producer = NsqConnection.open(broker.tcp())) {
       producer.auth(PRODUCER);
       producer.send(CommandBytes.sub("orders", "ch"));
-      isRefused(producer, "E_UNAUTHORIZED AUTH failed for SUB on \"orders\" \"ch\"");
+      isRejected(producer, "E_UNAUTHORIZED AUTH failed for SUB on \"orders\" \"ch\"");
     }
   }
 
@@ -166,11 +166,11 @@ class AuthTest {
   void anUnknownSecretIsRejected() throws Exception {
     try (NsqConnection connection = NsqConnection.open(broker.tcp())) {
       connection.send(CommandBytes.auth("a wrong secret"));
-      isRefused(connection, "E_UNAUTHORIZED AUTH no authorizations found");
+      isRejected(connection, "E_UNAUTHORIZED AUTH no authorizations found");
     }
     try (NsqConnection connection = NsqConnection.open(broker.tcp())) {
       connection.send(CommandBytes.auth("broken secret"));
-      isRefused(connection, "E_AUTH_FAILED AUTH failed");
+      isRejected(connection, "E_AUTH_FAILED AUTH failed");
     }
   }
 
@@ -207,21 +207,21 @@ class AuthTest {
   private static void theLogSaysWhatIsWrongWithCertificates(
       BrokerProcess tlsBroker, TestCertificates ca) throws IOException {
     TestCertificates another = TestCertificates.create("another CA");
-    refuses(tlsBroker, ca.clientContext(), "the client sent no certificate");
-    refuses(
+    rejects(tlsBroker, ca.clientContext(), "the client sent no certificate");
+    rejects(
         tlsBroker,
         ca.clientContext(another.issue("untrusted", KeyKind.EC_P256)),
         "the client's certificate is signed by a CA that is not in --tls-root-ca-file");
-    refuses(
+    rejects(
         tlsBroker,
         ca.clientContext(ca.issueExpired("old", KeyKind.EC_P256)),
         "the client's certificate has expired (NotAfter: ");
-    refuses(
+    rejects(
         tlsBroker, another.clientContext(), "the client does not trust this node's certificate");
   }
 
   /** Reconnects until the log, which is limited to one such line per second, reports the reason. */
-  private static void refuses(BrokerProcess tlsBroker, SSLContext context, String reason)
+  private static void rejects(BrokerProcess tlsBroker, SSLContext context, String reason)
       throws IOException {
     Await.until(
         "the log says that " + reason,

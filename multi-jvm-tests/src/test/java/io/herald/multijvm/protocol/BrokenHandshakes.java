@@ -200,7 +200,7 @@ final class BrokenHandshakes {
           // The response is not an OK; otherwise the topic would exist.
         }
       } catch (SocketTimeoutException e) {
-        throw new AssertionError("not refused", e);
+        throw new AssertionError("not rejected", e);
       } catch (IOException e) {
         // Rejected, as expected.
       }

@@ -300,16 +300,16 @@ class HeadersTest {
 
   @Test
   void malformedHeadersAreRejected() throws IOException {
-    refuses(extended("[1]", "x"), "E_INVALID_JSON_HEADER PUB_EXT headers must be a JSON object");
-    refuses(extended("{\"a\"", "x"), "E_INVALID_JSON_HEADER PUB_EXT headers must be a JSON object");
-    refuses(extended(ORDER, ""), "E_BAD_BODY PUB_EXT has no body after its headers");
-    refuses(new byte[] {0}, "E_BAD_BODY PUB_EXT has no body after its headers");
-    refuses(
+    rejects(extended("[1]", "x"), "E_INVALID_JSON_HEADER PUB_EXT headers must be a JSON object");
+    rejects(extended("{\"a\"", "x"), "E_INVALID_JSON_HEADER PUB_EXT headers must be a JSON object");
+    rejects(extended(ORDER, ""), "E_BAD_BODY PUB_EXT has no body after its headers");
+    rejects(new byte[] {0}, "E_BAD_BODY PUB_EXT has no body after its headers");
+    rejects(
         extended("{\"a\":\"" + "x".repeat(4089) + "\"}", "x"),
         "E_INVALID_JSON_HEADER PUB_EXT headers too big 4097 > 4096");
   }
 
-  private static void refuses(byte[] content, String error) throws IOException {
+  private static void rejects(byte[] content, String error) throws IOException {
     try (NsqConnection producer = BROKER.connect()) {
       producer.send(CommandBytes.withBody("PUB_EXT t", content));
       assertThat(producer.reply().text()).isEqualTo(error);

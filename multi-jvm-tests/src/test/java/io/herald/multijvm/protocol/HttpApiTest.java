@@ -110,7 +110,7 @@ class HttpApiTest {
       })
   void anInvalidRequestIsRejected(String method, String path, int status, String message)
       throws Exception {
-    refuses(BROKER.http().request(method, path, new byte[0]), status, message);
+    rejects(BROKER.http().request(method, path, new byte[0]), status, message);
   }
 
   @ParameterizedTest
@@ -120,18 +120,18 @@ class HttpApiTest {
     String topic = BROKER.topic();
     http.post("/topic/create?topic=" + topic);
     String path = "/channel/" + action;
-    refuses(http.post(path), 400, "MISSING_ARG_TOPIC");
-    refuses(http.post(path + "?channel=x"), 400, "MISSING_ARG_TOPIC");
-    refuses(http.post(path + "?topic=a%20b"), 400, "INVALID_ARG_TOPIC");
-    refuses(http.post(path + "?topic=" + topic), 400, "MISSING_ARG_CHANNEL");
-    refuses(http.post(path + "?topic=" + topic + "&channel="), 400, "INVALID_ARG_CHANNEL");
-    refuses(http.post(path + "?topic=unknown&channel=a%20b"), 400, "INVALID_ARG_CHANNEL");
-    refuses(http.post(path + "?topic=unknown&channel=x"), 404, "TOPIC_NOT_FOUND");
+    rejects(http.post(path), 400, "MISSING_ARG_TOPIC");
+    rejects(http.post(path + "?channel=x"), 400, "MISSING_ARG_TOPIC");
+    rejects(http.post(path + "?topic=a%20b"), 400, "INVALID_ARG_TOPIC");
+    rejects(http.post(path + "?topic=" + topic), 400, "MISSING_ARG_CHANNEL");
+    rejects(http.post(path + "?topic=" + topic + "&channel="), 400, "INVALID_ARG_CHANNEL");
+    rejects(http.post(path + "?topic=unknown&channel=a%20b"), 400, "INVALID_ARG_CHANNEL");
+    rejects(http.post(path + "?topic=unknown&channel=x"), 404, "TOPIC_NOT_FOUND");
     HttpProbe.Response unknownChannel = http.post(path + "?topic=" + topic + "&channel=unknown");
     if (action.equals("create")) {
       succeeds(unknownChannel);
     } else {
-      refuses(unknownChannel, 404, "CHANNEL_NOT_FOUND");
+      rejects(unknownChannel, 404, "CHANNEL_NOT_FOUND");
     }
   }
 
@@ -147,7 +147,7 @@ class HttpApiTest {
       succeeds(http.post("/channel/" + action + "?topic=" + topic + "&channel=channel"));
     }
     succeeds(http.post("/topic/delete?topic=" + topic));
-    refuses(http.post("/topic/delete?topic=" + topic), 404, "TOPIC_NOT_FOUND");
+    rejects(http.post("/topic/delete?topic=" + topic), 404, "TOPIC_NOT_FOUND");
   }
 
   @Test
@@ -237,7 +237,7 @@ class HttpApiTest {
     assertThat(answer.header(NSQ_HEADER)).contains("nsq; version=1.0");
   }
 
-  private static void refuses(HttpProbe.Response answer, int status, String message) {
+  private static void rejects(HttpProbe.Response answer, int status, String message) {
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
     assertThat(answer.header("Content-Type")).get().asString().isEqualToIgnoringCase(JSON);

@@ -67,8 +67,8 @@ class HttpConfigTest {
     awaitRegistration(topic, true);
     assertThat(http.put("/config/nsqlookupd_tcp_addresses", "[]").text()).isEqualTo("[]");
     awaitRegistration(topic, false);
-    HttpProbe.Response refused = http.put("/config/nsqlookupd_tcp_addresses", "not json");
-    assertThat(refused.text()).isEqualTo("{\"message\":\"INVALID_VALUE\"}");
+    HttpProbe.Response rejected = http.put("/config/nsqlookupd_tcp_addresses", "not json");
+    assertThat(rejected.text()).isEqualTo("{\"message\":\"INVALID_VALUE\"}");
     assertThat(http.put("/config/nsqlookupd_tcp_addresses", before).text()).isEqualTo(before);
   }
 

@@ -214,7 +214,7 @@ class ProtocolV2IdentifyTest {
         "{\"msg_timeout\":900001}"
       })
   void aValueOutOfRangeIsABadBody(String json) throws IOException {
-    refuses(CommandBytes.identify(json));
+    rejects(CommandBytes.identify(json));
   }
 
   @ParameterizedTest
@@ -234,13 +234,13 @@ class ProtocolV2IdentifyTest {
         "{\"sample_rate\":99999999999}"
       })
   void aNonObjectOrAWrongTypeIsABadBody(String json) throws IOException {
-    refuses(CommandBytes.identify(json));
+    rejects(CommandBytes.identify(json));
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, 5 * 1024 * 1024 + 1, Integer.MAX_VALUE})
   void aBodySizeOutOfRangeIsABadBody(int size) throws IOException {
-    refuses(ByteBuffer.allocate(13).put("IDENTIFY\n".getBytes(UTF_8)).putInt(size).array());
+    rejects(ByteBuffer.allocate(13).put("IDENTIFY\n".getBytes(UTF_8)).putInt(size).array());
   }
 
   @Test
@@ -289,7 +289,7 @@ class ProtocolV2IdentifyTest {
     }
   }
 
-  private static void refuses(byte[] bytes) throws IOException {
+  private static void rejects(byte[] bytes) throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.send(bytes);
       Expect.fatal(connection, "E_BAD_BODY");

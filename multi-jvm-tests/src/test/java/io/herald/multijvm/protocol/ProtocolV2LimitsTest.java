@@ -51,9 +51,9 @@ class ProtocolV2LimitsTest {
 
   @Test
   void rangesOfIdentifyFollowTheFlags() throws IOException {
-    refuses(CommandBytes.identify("{\"msg_timeout\":7001}"), "E_BAD_BODY");
-    refuses(CommandBytes.identify("{\"heartbeat_interval\":5001}"), "E_BAD_BODY");
-    refuses(CommandBytes.identify("{\"user_agent\":\"" + "x".repeat(1000) + "\"}"), "E_BAD_BODY");
+    rejects(CommandBytes.identify("{\"msg_timeout\":7001}"), "E_BAD_BODY");
+    rejects(CommandBytes.identify("{\"heartbeat_interval\":5001}"), "E_BAD_BODY");
+    rejects(CommandBytes.identify("{\"user_agent\":\"" + "x".repeat(1000) + "\"}"), "E_BAD_BODY");
   }
 
   @Test
@@ -119,10 +119,10 @@ class ProtocolV2LimitsTest {
       connection.mpub(topic, largestBatch);
       connection.mpub(topic, Collections.nCopies(199, new byte[1]));
     }
-    refuses(CommandBytes.pub(topic, new byte[101]), "E_BAD_MESSAGE");
-    refuses(CommandBytes.mpub(topic, List.of(new byte[101])), "E_BAD_MESSAGE");
-    refuses(CommandBytes.mpub(topic, Collections.nCopies(10, new byte[100])), "E_BAD_BODY");
-    refuses(CommandBytes.mpub(topic, Collections.nCopies(200, new byte[1])), "E_BAD_BODY");
+    rejects(CommandBytes.pub(topic, new byte[101]), "E_BAD_MESSAGE");
+    rejects(CommandBytes.mpub(topic, List.of(new byte[101])), "E_BAD_MESSAGE");
+    rejects(CommandBytes.mpub(topic, Collections.nCopies(10, new byte[100])), "E_BAD_BODY");
+    rejects(CommandBytes.mpub(topic, Collections.nCopies(200, new byte[1])), "E_BAD_BODY");
   }
 
   @Test
@@ -131,7 +131,7 @@ class ProtocolV2LimitsTest {
     try (NsqConnection connection = BROKER.connect()) {
       connection.dpub(topic, Duration.ofSeconds(1), new byte[1]);
     }
-    refuses(CommandBytes.dpub(topic, 1001, new byte[1]), "E_INVALID");
+    rejects(CommandBytes.dpub(topic, 1001, new byte[1]), "E_INVALID");
   }
 
   @Test
@@ -168,7 +168,7 @@ class ProtocolV2LimitsTest {
     }
   }
 
-  private static void refuses(byte[] bytes, String code) throws IOException {
+  private static void rejects(byte[] bytes, String code) throws IOException {
     try (NsqConnection connection = BROKER.connect()) {
       connection.send(bytes);
       Expect.fatal(connection, code);

@@ -60,7 +60,7 @@ final class EveryFeature {
   private static final String TOPIC_SETTINGS =
       "retention-age=100h&retention-bytes=2GiB&limit-bytes=1GiB&when-full=drop-oldest&ttl=90h"
           + "&trace-one-in=7&compression=none&publish-rate=900&publish-byte-rate=9MiB"
-          + "&publish-limit-by=header:tenant&when-limited=refuse&overflow-limit-bytes=8MiB"
+          + "&publish-limit-by=header:tenant&when-limited=reject&overflow-limit-bytes=8MiB"
           + "&overflow-when-full=drop-oldest&overflow-share=9&archive=false&local-retention-age=5h"
           + "&local-retention-bytes=7MiB";
   private static final String CHANNEL_SETTINGS =

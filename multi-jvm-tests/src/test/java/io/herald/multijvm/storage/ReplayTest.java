@@ -88,7 +88,7 @@ class ReplayTest {
     return answer.response().body().length == 0 ? null : answer.json();
   }
 
-  private void expectRefusal(String path, int status, String message) throws Exception {
+  private void expectRejection(String path, int status, String message) throws Exception {
     HttpProbe.Response answer = http.post(path);
     assertThat(answer.text()).contains(message);
     assertThat(answer.status()).isEqualTo(status);
@@ -222,7 +222,7 @@ class ReplayTest {
           .contains(id);
 
       done("/channel/create?topic=" + topic + "&channel=new&from=" + time);
-      expectRefusal(
+      expectRejection(
           "/channel/create?topic=" + topic + "&channel=new&from=end", 409, "CHANNEL_EXISTS");
       try (NsqConnection fresh = subscribed(topic, "new")) {
         assertThat(shownBodies(consume(fresh, 200))).containsExactlyInAnyOrderElementsOf(late);
@@ -249,19 +249,19 @@ class ReplayTest {
   @Test
   void aPositionOutsideTheLogIsRejectedAndNothingMoves() throws Exception {
     String seek = "/channel/seek?topic=" + topic + "&channel=c&to=";
-    expectRefusal(seek + "beginning", 404, "TOPIC_NOT_FOUND");
+    expectRejection(seek + "beginning", 404, "TOPIC_NOT_FOUND");
     done("/topic/create?topic=" + topic + "&partition_num=2");
-    expectRefusal(seek + "beginning", 404, "CHANNEL_NOT_FOUND");
-    expectRefusal(seek + "beginning&dry_run=true", 404, "CHANNEL_NOT_FOUND");
+    expectRejection(seek + "beginning", 404, "CHANNEL_NOT_FOUND");
+    expectRejection(seek + "beginning&dry_run=true", 404, "CHANNEL_NOT_FOUND");
     done("/channel/create?topic=" + topic + "&channel=c");
     publish(topic, bodies(400));
-    expectRefusal(
+    expectRejection(
         seek + "timestamp:1000", 400, "is before the retained range, which starts at partition 0");
-    expectRefusal(seek + "offset:1", 400, "partition 1: offset ");
-    expectRefusal(seek + "offset:281474976710655", 400, "is beyond the end of partition 0");
-    expectRefusal(seek + "beginning&partition=2", 404, "the topic has partitions 0 to 1");
-    expectRefusal(seek + "id:0007000000000001", 404, "the topic has partitions 0 to 1");
-    expectRefusal(
+    expectRejection(seek + "offset:1", 400, "partition 1: offset ");
+    expectRejection(seek + "offset:281474976710655", 400, "is beyond the end of partition 0");
+    expectRejection(seek + "beginning&partition=2", 404, "the topic has partitions 0 to 1");
+    expectRejection(seek + "id:0007000000000001", 404, "the topic has partitions 0 to 1");
+    expectRejection(
         "/channel/create?topic=" + topic + "&channel=d&from=timestamp:1000",
         400,
         "is before the retained range");
@@ -270,7 +270,7 @@ class ReplayTest {
       consume(c, 400);
     }
     done("/topic/create?topic=passing%23ephemeral");
-    expectRefusal(
+    expectRejection(
         "/channel/seek?topic=passing%23ephemeral&channel=c&to=end",
         400, "have no retained messages");
   }

@@ -155,7 +155,7 @@ abstract class RetentionScenario {
       await("dropping", () -> channel().path("dropped").asInt(), seen -> seen > 1000);
       consumer.fin(first.id());
       await(
-          "the refusal of its FIN",
+          "the rejection of its FIN",
           () -> consumer.poll(Duration.ofMillis(100)),
           frame -> frame.toString().contains("E_FIN_FAILED"));
     }

@@ -63,8 +63,8 @@ class TieredStorageTest extends ArchiveScenario {
       consumer.sub("logs", "c");
       consumer.rdy(2500);
       awaitFailure(node, "read");
-      HttpProbe.Response refused = http.get(READ);
-      assertThat(refused.status()).as(refused.text()).isEqualTo(503);
+      HttpProbe.Response rejected = http.get(READ);
+      assertThat(rejected.status()).as(rejected.text()).isEqualTo(503);
       HeraldTool.Result status =
           HeraldTool.result("status", "--server=127.0.0.1:" + node.http().getPort());
       assertThat(status.output()).contains("has an archive error");

@@ -46,16 +46,16 @@ abstract class HttpPublishScenario extends ClientScenario {
   })
   void invalidArgumentsAreRejected(String path, String body, int status, String message)
       throws Exception {
-    refuses(broker.http().post(path, body), status, message);
+    rejects(broker.http().post(path, body), status, message);
   }
 
   @Test
   void sizesAreLimitedBeforeTheTopicIsRead() throws Exception {
     HttpProbe http = broker.http();
     accepts(http.post("/pub?topic=" + broker.topic(), new byte[MAX_MESSAGE]));
-    refuses(http.post("/pub?topic=a%20b", new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
-    refuses(http.post("/mpub?topic=a%20b", new byte[MAX_BODY + 1]), 413, "BODY_TOO_BIG");
-    refuses(
+    rejects(http.post("/pub?topic=a%20b", new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
+    rejects(http.post("/mpub?topic=a%20b", new byte[MAX_BODY + 1]), 413, "BODY_TOO_BIG");
+    rejects(
         http.post("/mpub?topic=" + broker.topic(), new byte[MAX_MESSAGE + 1]), 413, "MSG_TOO_BIG");
   }
 
@@ -100,7 +100,7 @@ abstract class HttpPublishScenario extends ClientScenario {
   void aTextBatchWithOneLineTooLongPublishesNothing() throws Exception {
     broker.http().post("/topic/create?topic=" + topic);
     String body = "good\n" + "x".repeat(MAX_MESSAGE + 1) + "\ngood";
-    refuses(broker.http().post("/mpub?topic=" + topic, body), 413, "MSG_TOO_BIG");
+    rejects(broker.http().post("/mpub?topic=" + topic, body), 413, "MSG_TOO_BIG");
     assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isZero();
   }
 
@@ -136,7 +136,7 @@ abstract class HttpPublishScenario extends ClientScenario {
       body.putInt(Integer.parseInt(number));
     }
     String path = "/mpub?binary=true&topic=" + broker.topic();
-    refuses(broker.http().post(path, body.array()), 413, message);
+    rejects(broker.http().post(path, body.array()), 413, message);
   }
 
   private List<String> consume(String topic, int count) throws Exception {
@@ -161,7 +161,7 @@ abstract class HttpPublishScenario extends ClientScenario {
     assertThat(answer.header("X-NSQ-Content-Type")).contains("nsq; version=1.0");
   }
 
-  private static void refuses(HttpProbe.Response answer, int status, String message) {
+  private static void rejects(HttpProbe.Response answer, int status, String message) {
     assertThat(answer.text()).isEqualTo("{\"message\":\"" + message + "\"}");
     assertThat(answer.status()).isEqualTo(status);
   }

@@ -160,7 +160,7 @@ abstract class OtlpScenario extends ClientScenario {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"wait", "refuse"})
+  @ValueSource(strings = {"wait", "reject"})
   void aLimitedServiceNeitherDelaysNorDuplicatesTheOthersInItsRequest(String action)
       throws Exception {
     flood(action);

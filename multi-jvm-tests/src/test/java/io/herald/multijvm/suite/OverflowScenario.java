@@ -161,12 +161,12 @@ abstract class OverflowScenario extends ClientScenario {
     enable("&overflow-limit-bytes=1MiB");
     pub("", "normal");
     String body = "x".repeat(100_000);
-    HttpProbe.Response refused =
+    HttpProbe.Response rejected =
         Await.until(
             "the overflow is full",
             () -> broker.http().post("/pub?topic=" + topic + LOW, body),
             response -> response.status() == 503);
-    assertThat(refused.text()).contains("partition 1024 has", "overflow-limit-bytes");
+    assertThat(rejected.text()).contains("partition 1024 has", "overflow-limit-bytes");
     pub("&once=a", "normal");
     configure("overflow-when-full=drop-oldest");
     for (int n = 0; n < 10; n++) {

@@ -69,35 +69,35 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
   @ParameterizedTest
   @MethodSource("invalidNames")
   void anInvalidTopicNameIsRejectedBeforeTheBodyIsRead(String name) throws IOException {
-    refuses(CommandBytes.line("PUB " + name), "E_BAD_TOPIC");
-    refuses(CommandBytes.line("MPUB " + name), "E_BAD_TOPIC");
-    refuses(CommandBytes.line("DPUB " + name + " x"), "E_BAD_TOPIC");
+    rejects(CommandBytes.line("PUB " + name), "E_BAD_TOPIC");
+    rejects(CommandBytes.line("MPUB " + name), "E_BAD_TOPIC");
+    rejects(CommandBytes.line("DPUB " + name + " x"), "E_BAD_TOPIC");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"PUB\n", "MPUB\n", "DPUB\n", "DPUB topic\n"})
   void tooFewParametersAreInvalid(String line) throws IOException {
-    refuses(line.getBytes(UTF_8), "E_INVALID");
+    rejects(line.getBytes(UTF_8), "E_INVALID");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, MAX_MESSAGE + 1, Integer.MAX_VALUE})
   void aMessageSizeOutOfRangeIsABadMessage(int size) throws IOException {
-    refuses(sized("PUB " + topic, size), "E_BAD_MESSAGE");
-    refuses(sized("DPUB " + topic + " 0", size), "E_BAD_MESSAGE");
-    refuses(sized("MPUB " + topic, 100, 1, size), "E_BAD_MESSAGE");
+    rejects(sized("PUB " + topic, size), "E_BAD_MESSAGE");
+    rejects(sized("DPUB " + topic + " 0", size), "E_BAD_MESSAGE");
+    rejects(sized("MPUB " + topic, 100, 1, size), "E_BAD_MESSAGE");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, MAX_BODY + 1, Integer.MAX_VALUE})
   void aBatchSizeOutOfRangeIsABadBody(int size) throws IOException {
-    refuses(sized("MPUB " + broker.topic(), size), "E_BAD_BODY");
+    rejects(sized("MPUB " + broker.topic(), size), "E_BAD_BODY");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, -1, Integer.MIN_VALUE, (MAX_BODY - 4) / 5 + 1, Integer.MAX_VALUE})
   void aMessageCountOutOfRangeIsABadBody(int count) throws IOException {
-    refuses(sized("MPUB " + broker.topic(), 100, count), "E_BAD_BODY");
+    rejects(sized("MPUB " + broker.topic(), 100, count), "E_BAD_BODY");
   }
 
   @Test
@@ -168,7 +168,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
             .putInt(0)
             .array();
 
-    refuses(command, "E_BAD_MESSAGE");
+    rejects(command, "E_BAD_MESSAGE");
 
     assertThat(broker.http().topicStats(topic).path("message_count").asInt()).isZero();
   }
@@ -192,7 +192,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
   @ParameterizedTest
   @ValueSource(strings = {"-1", "x", "1.5", "1e3", "+1", "0x1"})
   void aNonNumericDelayIsInvalid(String delay) throws IOException {
-    refuses(CommandBytes.line("DPUB " + broker.topic() + " " + delay), "E_INVALID");
+    rejects(CommandBytes.line("DPUB " + broker.topic() + " " + delay), "E_INVALID");
   }
 
   @ParameterizedTest
@@ -213,7 +213,7 @@ abstract class ProtocolV2PublishScenario extends ClientScenario {
     }
   }
 
-  private void refuses(byte[] bytes, String code) throws IOException {
+  private void rejects(byte[] bytes, String code) throws IOException {
     try (NsqConnection connection = broker.connect()) {
       connection.send(bytes);
       Expect.fatal(connection, code);

@@ -57,9 +57,9 @@ abstract class PublishLimitsScenario extends ClientScenario {
       send(publisher);
       Await.until("it is held", () -> counts(broker.http()).path("delayed_count").asInt() == 1);
       for (String path : new String[] {"/pub?topic=", "/mpub?topic=", "/pub?defer=1&topic="}) {
-        HttpProbe.Response refused = broker.http().post(path + topic, "line");
-        assertThat(refused.status()).as(path).isEqualTo(429);
-        assertThat(refused.response().headers().firstValueAsLong("Retry-After").orElse(0))
+        HttpProbe.Response rejected = broker.http().post(path + topic, "line");
+        assertThat(rejected.status()).as(path).isEqualTo(429);
+        assertThat(rejected.response().headers().firstValueAsLong("Retry-After").orElse(0))
             .isBetween(FLOOD / 2L, 2L * FLOOD);
       }
       assertThat(broker.http().get("/metrics?topic=" + topic).text())
@@ -111,8 +111,8 @@ abstract class PublishLimitsScenario extends ClientScenario {
   }
 
   @Test
-  void refuseAffectsOnlyTheLoudPublisherEvenAfterItReconnects() throws Exception {
-    limit("when-limited=refuse&publish-limit-by=publisher");
+  void rejectAffectsOnlyTheLoudPublisherEvenAfterItReconnects() throws Exception {
+    limit("when-limited=reject&publish-limit-by=publisher");
     try (NsqConnection loud = connect("{\"client_id\":\"loud\"}")) {
       flood(loud);
     }
@@ -128,7 +128,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"wait", "refuse", "overflow"})
+  @ValueSource(strings = {"wait", "reject", "overflow"})
   void quietPublishersDoNotPayForAnothersBatch(String action) throws Exception {
     limit("when-limited=" + action);
     try (NsqConnection loud = connect("{\"client_id\":\"loud\"}");
@@ -143,7 +143,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
 
   @Test
   void aHeaderValueHasOneLimitOverTcpAndHttp() throws Exception {
-    limit("when-limited=refuse&publish-limit-by=header:tenant");
+    limit("when-limited=reject&publish-limit-by=header:tenant");
     String path = "/mpub?topic=" + topic + "&header.tenant=";
     assertThat(broker.http().post(path + "a", "line\n".repeat(FLOOD)).status()).isEqualTo(200);
     assertThat(broker.http().post(path + "b", "line").status()).isEqualTo(200);
@@ -155,7 +155,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
 
   @Test
   void deadLettersAndRedrivesAreNotLimited() throws Exception {
-    limit("when-limited=refuse");
+    limit("when-limited=reject");
     String channel = "?topic=" + topic + "&channel=c";
     broker.http().change("/channel/create" + channel);
     broker.http().change("/topic/create?topic=" + topic + ".c.dead");

@@ -47,7 +47,7 @@ abstract class SharedTopicScenario extends ClientScenario {
   void aPublishLimitIsDividedAmongTheNodes() throws Exception {
     HttpProbe other = new HttpProbe(broker.owner().http());
     other.change("/topic/create?topic=" + topic);
-    other.change("/topic/config?publish-rate=1&when-limited=refuse&topic=" + topic);
+    other.change("/topic/config?publish-rate=1&when-limited=reject&topic=" + topic);
     for (HttpProbe node : List.of(broker.http(), other)) {
       node.change("/topic/create?topic=" + topic);
       Await.until(

@@ -64,9 +64,9 @@ abstract class TopicLimitsScenario extends ClientScenario {
     String full =
         "topic " + topic + " is full: partition 0 has [0-9]+ bytes, its limit-bytes is 1048576";
     assertThatThrownBy(() -> publish(500)).hasMessageMatching("E_MPUB_FAILED " + full);
-    HttpProbe.Response refused = broker.http().post("/pub?topic=" + topic, "one more");
-    assertThat(refused.status()).isEqualTo(503);
-    assertThat(refused.json().path("message").asText()).matches(".*" + full);
+    HttpProbe.Response rejected = broker.http().post("/pub?topic=" + topic, "one more");
+    assertThat(rejected.status()).isEqualTo(503);
+    assertThat(rejected.json().path("message").asText()).matches(".*" + full);
     configure("limit-bytes=1GiB");
     publish(BATCH);
   }

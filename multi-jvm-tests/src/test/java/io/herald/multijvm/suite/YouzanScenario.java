@@ -171,7 +171,7 @@ abstract class YouzanScenario extends ClientScenario {
   @Test
   void aConsumerOfOnePartitionLeavesNoEphemeralChannelBehind() throws Exception {
     create("partition_num=2");
-    byte[] ordered = ("SUB_ORDERED " + topic + " refused#ephemeral 1\n").getBytes(ISO_8859_1);
+    byte[] ordered = ("SUB_ORDERED " + topic + " rejected#ephemeral 1\n").getBytes(ISO_8859_1);
     assertThat(send(ordered).errorCode()).isEqualTo("E_INVALID");
     assertThat(send(("SUB " + topic + " tail#ephemeral 1\n").getBytes(ISO_8859_1)).text())
         .isEqualTo("OK");

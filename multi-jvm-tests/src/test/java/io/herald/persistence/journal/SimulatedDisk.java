@@ -2,13 +2,13 @@ package io.herald.persistence.journal;
 
 import static io.herald.multijvm.simulation.FaultyFileSystem.real;
 
+import io.herald.common.file.FileStatus;
 import io.herald.multijvm.simulation.FaultyFileSystem;
 import io.herald.multijvm.simulation.FaultyFileSystem.Call;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.MissingSegments;
 import io.herald.persistence.journal.RepairReport.Kind;
-import io.herald.protocol.file.FileStatus;
 import java.io.ByteArrayInputStream;
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.herald.persistence.archive;
 
-import io.herald.protocol.http.UrlDialer;
+import io.herald.common.http.UrlDialer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;

@@ -3,9 +3,9 @@ package io.herald.persistence.archive;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.protocol.file.FileStatus;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;

@@ -2,8 +2,8 @@ package io.herald.persistence.archive;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.text.GoDuration;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
-import io.herald.protocol.text.GoDuration;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;

@@ -1,7 +1,7 @@
 package io.herald.persistence.cassandra;
 
+import io.herald.common.net.Dialer;
 import io.herald.config.Endpoint;
-import io.herald.protocol.net.Dialer;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;

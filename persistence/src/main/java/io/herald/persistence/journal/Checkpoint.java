@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.file.FileSupport;
+import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

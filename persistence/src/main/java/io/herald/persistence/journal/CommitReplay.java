@@ -2,7 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

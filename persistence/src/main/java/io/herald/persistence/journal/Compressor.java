@@ -2,7 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.NoSuchFileException;

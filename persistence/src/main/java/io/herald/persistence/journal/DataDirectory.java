@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.file.FileSupport;
+import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -179,9 +179,9 @@ public final class DataDirectory implements AutoCloseable {
   private DataDirectory hold(Check check) throws IOException {
     try {
       check.run(this);
-    } catch (IOException | RuntimeException refused) {
+    } catch (IOException | RuntimeException rejected) {
       unlock();
-      throw refused;
+      throw rejected;
     }
     HELD.put(path, this);
     return this;

@@ -3,7 +3,7 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.cluster.runtime.RandomName;
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,9 +1,9 @@
 package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.file.FileStatus;
 import io.herald.config.Durability;
 import io.herald.persistence.journal.Storage.WriteBuffer;
-import io.herald.protocol.file.FileStatus;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
+import io.herald.common.file.FileStatus;
 import io.herald.config.Durability;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.FilterInputStream;

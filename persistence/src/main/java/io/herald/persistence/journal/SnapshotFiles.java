@@ -1,8 +1,8 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.Storage.WriteBuffer;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

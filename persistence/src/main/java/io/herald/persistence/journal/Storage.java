@@ -6,8 +6,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.file.FileSupport;
+import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

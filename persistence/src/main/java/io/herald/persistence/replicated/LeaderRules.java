@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership.Listener;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.raft.ProposalQueue;
 import java.util.concurrent.CompletableFuture;
@@ -13,8 +13,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * Grants an {@code Ownership} for each term in which this node leads one Raft group. The group
- * accepts changes only while that ownership lasts. This class uses neither Ratis nor a clock, and
+ * Grants a {@code LeaderEpoch} for each term in which this node leads one Raft group. The group
+ * accepts changes only while that leadership lasts. This class uses neither Ratis nor a clock, and
  * all calls must be made on the given executor.
  *
  * <pre>
@@ -33,13 +33,13 @@ final class LeaderRules {
   private final Executor thread;
   private Listener listener; // null until listen() is called
   private long epoch; // 0 unless this node leads
-  private Term ownership; // null while this node accepts no changes for the group
+  private Term leaderEpoch; // null while this node accepts no changes for the group
   private boolean isElected; // true between the listener's elected() and resigned()
   private CompletableFuture<?> stopped = CompletableFuture.completedFuture(null);
   private boolean isTransferring;
 
   private record Term(long epoch, long recoveredMillis, ProposalQueue queue, AtomicBoolean isLost)
-      implements Ownership {
+      implements LeaderEpoch {
     @Override
     public boolean isFencedByStore() {
       return true;
@@ -64,7 +64,7 @@ final class LeaderRules {
   }
 
   boolean isOwner() {
-    return ownership != null;
+    return leaderEpoch != null;
   }
 
   /** Whether topics that this node started during its previous leadership may still be running. */
@@ -86,7 +86,7 @@ final class LeaderRules {
    */
   boolean update(long leadingEpoch) {
     epoch = leadingEpoch;
-    boolean isDeposed = ownership != null && ownership.epoch() != epoch;
+    boolean isDeposed = leaderEpoch != null && leaderEpoch.epoch() != epoch;
     if (isDeposed) {
       endOwnership();
       resign();
@@ -98,7 +98,7 @@ final class LeaderRules {
   /**
    * Gives up leadership voluntarily. Only one transfer may run at a time.
    *
-   * @param deadline ends the ownership even if the topics are still flushing their cursors
+   * @param deadline ends the leadership even if the topics are still flushing their cursors
    * @param transfer asks Raft for the transfer, and completes with whether it succeeded
    * @return the result of the transfer; if this node still leads, it is then elected again
    */
@@ -128,13 +128,13 @@ final class LeaderRules {
     if (epoch == 0 || isTransferring || !stopped.isDone()) {
       return;
     }
-    if (ownership == null) {
+    if (leaderEpoch == null) {
       queue.open(ClusterMap.Group.term(epoch));
-      ownership = new Term(epoch, recoveredMillis.getAsLong(), queue, new AtomicBoolean());
+      leaderEpoch = new Term(epoch, recoveredMillis.getAsLong(), queue, new AtomicBoolean());
     }
     if (listener != null && !isElected) {
       isElected = true;
-      listener.elected(shard, ownership);
+      listener.elected(shard, leaderEpoch);
     }
   }
 
@@ -147,12 +147,12 @@ final class LeaderRules {
   }
 
   /**
-   * Invalidates the ownership before closing the queue, so that writers can tell why they failed.
+   * Invalidates the leadership before closing the queue, so that writers can tell why they failed.
    */
   private void endOwnership() {
-    if (ownership != null) {
-      ownership.isLost().set(true);
-      ownership = null;
+    if (leaderEpoch != null) {
+      leaderEpoch.isLost().set(true);
+      leaderEpoch = null;
       queue.close();
     }
   }

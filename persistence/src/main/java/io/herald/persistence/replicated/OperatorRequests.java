@@ -74,7 +74,7 @@ record OperatorRequests(
   }
 
   /** Either the reason for a permanent rejection, or the result as JSON. */
-  record Response(Optional<String> refusal, ByteBuffer result) {}
+  record Response(Optional<String> rejection, ByteBuffer result) {}
 
   /** See {@link Replicas#remove}. */
   ClusterLayout.Removal remove(Endpoint node) throws IOException {
@@ -164,8 +164,8 @@ record OperatorRequests(
         node.equals(members.settings().self())
             ? handle(request)
             : exchange.call(node, request, Response.class);
-    if (response.refusal().isPresent()) {
-      throw new IllegalStateException(response.refusal().get());
+    if (response.rejection().isPresent()) {
+      throw new IllegalStateException(response.rejection().get());
     }
     return Json.read(response.result(), result);
   }
@@ -188,8 +188,8 @@ record OperatorRequests(
             case MEASURE_GROUPS -> storedBytes();
           };
       return new Response(Optional.empty(), ByteBuffer.wrap(Json.write(result)));
-    } catch (IllegalStateException refused) {
-      return new Response(Optional.of(refused.getMessage()), ByteBuffer.allocate(0));
+    } catch (IllegalStateException rejected) {
+      return new Response(Optional.of(rejected.getMessage()), ByteBuffer.allocate(0));
     }
   }
 

@@ -10,6 +10,8 @@ import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.file.FileStatus;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;
@@ -49,8 +51,6 @@ import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
@@ -390,13 +390,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         return;
       }
       try {
-        Optional<String> refusal = groups.isEmpty() ? enter() : Optional.empty();
+        Optional<String> rejection = groups.isEmpty() ? enter() : Optional.empty();
         if (!groups.isEmpty()) {
           members.update();
           split();
-          refusal = startup.isAdmitted() ? Optional.empty() : discover();
+          rejection = startup.isAdmitted() ? Optional.empty() : discover();
         }
-        checkAdmitted(refusal);
+        checkAdmitted(rejection);
         identity.flush();
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot join the Raft groups yet", e);
@@ -436,11 +436,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
             answers.values().stream()
                 .flatMap(other -> other.cluster().stream())
                 .map(Cluster::id)
-                .filter(any -> !entry.isRefused())
+                .filter(any -> !entry.isRejected())
                 .findFirst();
         awaited = new Awaited(id, Survey.layoutAmong(answers));
         obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
-        return entry.isRefused() ? Optional.of(obstacle) : Optional.empty();
+        return entry.isRejected() ? Optional.of(obstacle) : Optional.empty();
       }
       identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
       var unused = statuses.fetch(answers.keySet());
@@ -492,7 +492,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
   }
 
-  private synchronized void checkAdmitted(Optional<String> refusal) {
+  private synchronized void checkAdmitted(Optional<String> rejection) {
     leaderHasChanged();
     if (!startup.isAdmitted()
         && startup.onGroups(groups.stream().map(members::progress).toList(), System.nanoTime())) {
@@ -500,7 +500,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       startup.admit();
       statuses.announce();
     }
-    refusal.ifPresent(startup::reject);
+    rejection.ifPresent(startup::reject);
   }
 
   private Map<Endpoint, NodeStatus> askSeeds() {

@@ -17,7 +17,7 @@ class CassandraConnectionTest {
   void aServerThatIsNotCassandraIsReported() throws Exception {
     try (FixedResponseServer server = new FixedResponseServer("HTTP/1.1 400 Bad Request\r\n\r\n")) {
       String address = "127.0.0.1:" + server.address().getPort();
-      expectRefusal(
+      expectRejection(
           "Cassandra at " + address + " is not responding: it does not speak CQL", address);
     }
   }
@@ -27,7 +27,7 @@ class CassandraConnectionTest {
    */
   @Test
   void unknownHostsDoNotFallBackToLocalhost() {
-    expectRefusal(
+    expectRejection(
         "Cassandra at one.invalid:9042, two.invalid:9042 is not responding: unknown host two.invalid",
         "one.invalid:9042",
         "two.invalid:9042");
@@ -68,7 +68,7 @@ class CassandraConnectionTest {
         .isEqualTo("Query timed out after 1m30s");
   }
 
-  private static void expectRefusal(String line, String... addresses) {
+  private static void expectRejection(String line, String... addresses) {
     assertThatThrownBy(() -> CassandraConnection.open(contact(addresses), Duration.ZERO))
         .isInstanceOf(CassandraException.class)
         .hasMessage(line);

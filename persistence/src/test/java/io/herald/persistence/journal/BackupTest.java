@@ -220,8 +220,8 @@ class BackupTest {
         running.add(backup(store));
         running.getLast().readNBytes(20);
       }
-      byte[] refused = backup(store).readAllBytes();
-      assertThatThrownBy(() -> restore(refused, "refused"))
+      byte[] rejected = backup(store).readAllBytes();
+      assertThatThrownBy(() -> restore(rejected, "rejected"))
           .hasMessageContaining("too many backups");
       running.remove().close();
       restore(backup(store).readAllBytes(), "restored");

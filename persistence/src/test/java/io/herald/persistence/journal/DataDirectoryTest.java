@@ -103,7 +103,7 @@ final class DataDirectoryTest {
         .hasMessageMatching(".*(has no valid format file|not a data directory).*");
   }
 
-  private void assertRefused(Path path, String found) {
+  private void assertRejected(Path path, String found) {
     String reason =
         "data directory "
             + path
@@ -135,14 +135,14 @@ final class DataDirectoryTest {
   void aDirectoryInAnotherFormatIsRejected(int format) throws Exception {
     Path path = written();
     Files.writeString(path.resolve("format"), format + "\n");
-    assertRefused(path, "format " + format);
+    assertRejected(path, "format " + format);
     assertThat(path.resolve("format")).hasContent(format + "\n");
   }
 
   @Test
   void aLaterFormatIsNotMistakenForAnEmptyDirectory() throws Exception {
     Files.writeString(root.resolve("format"), "5\n");
-    assertRefused(root.toRealPath(), "format 5");
+    assertRejected(root.toRealPath(), "format 5");
   }
 
   /** A damaged file may contain part of another file, so the log must not quote it. */

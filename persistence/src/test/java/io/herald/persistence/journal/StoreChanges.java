@@ -90,7 +90,7 @@ public final class StoreChanges {
     /** Applies changes, including duplicates that the store rejects. */
     public void apply(List<ByteBuffer> changes) {
       for (ByteBuffer change : changes) {
-        var unused = store().apply(change.duplicate()).handle((done, refused) -> done).join();
+        var unused = store().apply(change.duplicate()).handle((done, rejected) -> done).join();
       }
     }
 

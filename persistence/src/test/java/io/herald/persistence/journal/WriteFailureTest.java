@@ -78,7 +78,7 @@ final class WriteFailureTest {
       disk.fullAfter(0);
       assertThat(store.apply("p", 2)).failsWithin(LIMIT);
       disk.fullAfter(Long.MAX_VALUE);
-      store.apply("p", 3).exceptionally(refused -> null).join();
+      store.apply("p", 3).exceptionally(rejected -> null).join();
       assertThat(store.store().damaged()).containsOnlyKeys("p");
     }
     try (RawStore store = RawStore.copy(settings, disk)) {

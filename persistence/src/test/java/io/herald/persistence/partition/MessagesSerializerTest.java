@@ -116,8 +116,8 @@ class MessagesSerializerTest {
       bytes[36 + random.nextInt(70)] = (byte) random.nextInt();
       try {
         assertThat(serializer.fromBinary(bytes, MANIFEST)).isNotNull();
-      } catch (NotSerializableException refused) {
-        assertThat(refused).hasMessageContaining(MANIFEST);
+      } catch (NotSerializableException rejected) {
+        assertThat(rejected).hasMessageContaining(MANIFEST);
       }
     }
   }

@@ -15,8 +15,8 @@ import akka.persistence.query.EventEnvelope;
 import akka.persistence.query.PersistenceQuery;
 import akka.stream.javadsl.Sink;
 import com.typesafe.config.ConfigFactory;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DataDirectory;
@@ -49,7 +49,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
   private final Replicas replicas; // null: there are no others
   private final ActorSystem<Void> system;
   private final EventWriter writer;
-  private final Map<Integer, Ownership> owned = new ConcurrentHashMap<>();
+  private final Map<Integer, LeaderEpoch> owned = new ConcurrentHashMap<>();
   private final Map<Integer, Optional<Leadership.Leader>> announced = new ConcurrentHashMap<>();
   private volatile Function<Integer, CompletionStage<Done>> flush =
       shard -> CompletableFuture.completedFuture(Done.getInstance());
@@ -225,8 +225,8 @@ herald.embedded-store.durability = process
     return leadership().shardOf(TopicOrPartition.of(id));
   }
 
-  /** The ownership of the shard of a persistence ID; empty unless the machine is elected. */
-  Optional<Ownership> ownership(String id) {
+  /** The leadership of the shard of a persistence ID; empty unless the machine is elected. */
+  Optional<LeaderEpoch> leaderEpoch(String id) {
     return owned.isEmpty() ? Optional.empty() : Optional.ofNullable(owned.get(shardOf(id)));
   }
 
@@ -241,8 +241,8 @@ herald.embedded-store.durability = process
   }
 
   @Override
-  public void elected(int shard, Ownership ownership) {
-    owned.put(shard, ownership);
+  public void elected(int shard, LeaderEpoch leaderEpoch) {
+    owned.put(shard, leaderEpoch);
   }
 
   @Override

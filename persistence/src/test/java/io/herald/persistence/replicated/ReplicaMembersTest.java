@@ -267,7 +267,8 @@ class ReplicaMembersTest extends ThreeMachines {
             Await.isMetWithin(
                 Duration.ofSeconds(6),
                 () ->
-                    machines[1].ownership(ID).isPresent() || machines[2].ownership(ID).isPresent()))
+                    machines[1].leaderEpoch(ID).isPresent()
+                        || machines[2].leaderEpoch(ID).isPresent()))
         .as("a leader is elected")
         .isFalse();
     start(0);

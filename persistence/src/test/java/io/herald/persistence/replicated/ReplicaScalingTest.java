@@ -101,7 +101,7 @@ class ReplicaScalingTest extends ThreeMachines {
         () -> machines[0].leadership().unavailableReason(1).orElse(""),
         reason -> reason.contains("only one replica"));
     assertThat(
-            Await.isMetWithin(Duration.ofSeconds(4), () -> machines[0].ownership(ID).isPresent()))
+            Await.isMetWithin(Duration.ofSeconds(4), () -> machines[0].leaderEpoch(ID).isPresent()))
         .isFalse();
     assertThatThrownBy(() -> start(1)).hasMessageContaining("has been removed");
 
@@ -115,7 +115,10 @@ class ReplicaScalingTest extends ThreeMachines {
     Await.until(
         "the leader knows of the recovery",
         () ->
-            machines[home(ID)].ownership(ID).filter(own -> own.recoveredMillis() > 0).isPresent());
+            machines[home(ID)]
+                .leaderEpoch(ID)
+                .filter(own -> own.recoveredMillis() > 0)
+                .isPresent());
   }
 
   private void writeRound() {

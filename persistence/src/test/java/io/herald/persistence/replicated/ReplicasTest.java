@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
+import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.Leadership.Leader;
-import io.herald.cluster.leadership.Ownership;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -220,7 +220,7 @@ class ReplicasTest extends ThreeMachines {
     assertThat(leaving.leadership().candidates(0)).as("the metadata group").isEmpty();
     Await.until(
         "all are candidates", () -> leaving.leadership().candidates(shard).containsAll(members));
-    Ownership ownership = leaving.ownership(ID).orElseThrow();
+    LeaderEpoch leaderEpoch = leaving.leaderEpoch(ID).orElseThrow();
     leaving.whenResigned(any -> new CompletableFuture<>()); // the deadline ends the flush
     assertThat(leaving.leadership().leave()).succeedsWithin(LIMIT);
 
@@ -229,14 +229,14 @@ class ReplicasTest extends ThreeMachines {
     Leadership next = machines[home(ID)].leadership();
     assertThat(next.transfer(shard, members.get(0))).failsWithin(LIMIT);
     assertThat(leaving.leadership().acceptsShards()).isFalse();
-    assertThat(ownership.isValid()).isFalse();
+    assertThat(leaderEpoch.isValid()).isFalse();
   }
 
   private boolean isCurrentLeader(Optional<Leader> known) {
     int home = home(ID);
     return known.isPresent()
         && known.equals(
-            machines[home].ownership(ID).map(own -> new Leader(members.get(home), own.epoch())));
+            machines[home].leaderEpoch(ID).map(own -> new Leader(members.get(home), own.epoch())));
   }
 
   /**
@@ -428,24 +428,24 @@ class ReplicasTest extends ThreeMachines {
   void onlyTheLeaderStoresChanges() {
     long epoch = 0;
     for (int leader : new int[] {0, 1, 0}) {
-      Ownership ownership =
+      LeaderEpoch leaderEpoch =
           Await.until(
                   "it is elected",
                   () -> {
                     lead(leader);
-                    return machines[leader].ownership(ID);
+                    return machines[leader].leaderEpoch(ID);
                   },
                   Optional::isPresent)
               .orElseThrow();
-      assertThat(ownership.epoch()).isGreaterThan(epoch);
-      epoch = ownership.epoch();
+      assertThat(leaderEpoch.epoch()).isGreaterThan(epoch);
+      epoch = leaderEpoch.epoch();
       long next = machines[leader].read(ID).size() + 1L;
       assertThat(machines[1 - leader].write(ID, next, "late"))
           .failsWithin(LIMIT)
           .withThrowableThat()
           .withMessageContaining("this node is not the leader");
       store(next, "event " + next);
-      assertThat(ownership.awaitWrites()).succeedsWithin(LIMIT);
+      assertThat(leaderEpoch.awaitWrites()).succeedsWithin(LIMIT);
     }
     for (Machine machine : machines) {
       awaitEvents(machine, "event 1", "event 2", "event 3");
@@ -464,7 +464,7 @@ class ReplicasTest extends ThreeMachines {
         "it names the missing nodes",
         () -> machines[2].replicas().unavailableReason().orElse(""),
         reason -> reason.endsWith("No response from " + members.get(0) + " and " + members.get(1)));
-    assertThat(machines[2].ownership(ID)).isEmpty();
+    assertThat(machines[2].leaderEpoch(ID)).isEmpty();
     assertThat(machines[2].announcedLeader(ID)).isEmpty();
   }
 
@@ -548,7 +548,8 @@ class ReplicasTest extends ThreeMachines {
               .equals(Optional.of(members.get(1)));
         });
     assertThat(
-            Await.isMetWithin(Duration.ofMillis(500), () -> machines[1].ownership(ID).isPresent()))
+            Await.isMetWithin(
+                Duration.ofMillis(500), () -> machines[1].leaderEpoch(ID).isPresent()))
         .isFalse();
     machines[1].disk().resume();
     lead(1);
@@ -623,7 +624,7 @@ class ReplicasTest extends ThreeMachines {
     try {
       var sent = machines[0].write(ID, 2, "b");
       assertThat(sent).failsWithin(LIMIT).withThrowableThat().withMessageContaining("a majority");
-      assertThat(machines[0].ownership(ID).orElseThrow().awaitWrites()).isNotDone();
+      assertThat(machines[0].leaderEpoch(ID).orElseThrow().awaitWrites()).isNotDone();
       sameNumber = machines[0].write(ID, 2, "other");
     } finally {
       held.forEach(Semaphore::release);

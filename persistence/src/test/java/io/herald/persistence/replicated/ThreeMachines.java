@@ -167,7 +167,7 @@ abstract class ThreeMachines {
   /** The running machine that has been elected for a persistence ID; −1 if there is none. */
   private int owner(String id) {
     return IntStream.range(0, machines.length)
-        .filter(i -> machines[i] != null && machines[i].ownership(id).isPresent())
+        .filter(i -> machines[i] != null && machines[i].leaderEpoch(id).isPresent())
         .findFirst()
         .orElse(-1);
   }

@@ -1,11 +1,11 @@
 package io.herald.protocol.command;
 
+import io.herald.common.text.Printable;
 import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.name.TopicName;
-import io.herald.protocol.text.Printable;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 

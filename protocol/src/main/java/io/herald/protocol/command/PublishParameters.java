@@ -2,13 +2,13 @@ package io.herald.protocol.command;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.common.text.NameSuggestion;
+import io.herald.common.text.Printable;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.Timestamps;
-import io.herald.protocol.text.NameSuggestion;
-import io.herald.protocol.text.Printable;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.util.HexFormat;

@@ -15,8 +15,8 @@ public record PartitionUnavailable(int index, int partitions) {
       Pattern.compile("partition ([0-9]{1,9}) of ([0-9]{1,9}) is not responding");
 
   /** Finds this reason in an error message, if the topic has other partitions. */
-  public static Optional<PartitionUnavailable> in(String refusal) {
-    Matcher text = TEXT.matcher(refusal);
+  public static Optional<PartitionUnavailable> in(String rejection) {
+    Matcher text = TEXT.matcher(rejection);
     return text.find()
         ? Optional.of(
                 new PartitionUnavailable(

@@ -2,8 +2,8 @@ package io.herald.protocol.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.common.text.Printable;
 import io.herald.protocol.name.ChannelName;
-import io.herald.protocol.text.Printable;
 import java.util.List;
 import java.util.Optional;
 

@@ -37,15 +37,15 @@ class CommandStreamTest {
   @Test
   void anyInputIsParsedOrRejectedInBoundedMemory() {
     SplittableRandom random = new SplittableRandom(SEED);
-    int refused = 0;
+    int rejected = 0;
     for (int n = 0; n < DAMAGED_INPUTS; n++) {
       byte[] input = n % 4 == 0 ? noise(random) : damaged(random);
       List<String> seen = inPieces(input, random, n % 2 == 0 ? CONNECTED : SUBSCRIBED);
       if (!seen.isEmpty() && seen.get(seen.size() - 1).matches("(?s)(closed|E_).*")) {
-        refused++;
+        rejected++;
       }
     }
-    assertThat(refused).isBetween(DAMAGED_INPUTS / 10, DAMAGED_INPUTS);
+    assertThat(rejected).isBetween(DAMAGED_INPUTS / 10, DAMAGED_INPUTS);
   }
 
   private static List<String> inPieces(byte[] stream, SplittableRandom random, SessionPhase phase) {

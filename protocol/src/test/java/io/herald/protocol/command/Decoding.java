@@ -45,8 +45,8 @@ final class Decoding {
         seen.add(describe(next));
       }
       return true;
-    } catch (ProtocolException refusal) {
-      seen.add((refusal.isSilent() ? "closed: " : "") + refusal.getMessage());
+    } catch (ProtocolException rejection) {
+      seen.add((rejection.isSilent() ? "closed: " : "") + rejection.getMessage());
       return false;
     }
   }

@@ -23,7 +23,7 @@ class ReasonShapeTest {
           total -1,234.50 after 30ms | total <*> after <*>
           no user 550e8400-e29b-41d4-a716-446655440000 | no user <*>
           commit deadbeef of cus_9aXk | commit <*> of <*>
-          dial tcp 10.0.0.7:5432: refused | dial tcp <*>: refused
+          dial tcp 10.0.0.7:5432: rejected | dial tcp <*>: rejected
           dial [fe80::1]:80 | dial [<*>]:<*>
           mail to zoë.b@example.com bounced | mail to <*> bounced
           GET https://shop/a?b=c failed | GET <*> failed

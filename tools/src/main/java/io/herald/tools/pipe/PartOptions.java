@@ -1,9 +1,9 @@
 package io.herald.tools.pipe;
 
 import com.google.re2j.Pattern;
-import io.herald.protocol.text.GoDuration;
-import io.herald.protocol.text.JsonPath;
-import io.herald.protocol.text.RegexSet;
+import io.herald.common.text.GoDuration;
+import io.herald.common.text.JsonPath;
+import io.herald.common.text.RegexSet;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

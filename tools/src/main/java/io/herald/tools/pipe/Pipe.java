@@ -6,8 +6,8 @@ import akka.actor.Cancellable;
 import akka.pattern.Patterns;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
-import io.herald.protocol.retry.Backoff;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.Backoff;
+import io.herald.common.retry.LogLimit;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -77,7 +77,7 @@ public final class Pipe implements AutoCloseable {
   private final LongAdder stored = new LongAdder();
   private final LongAdder dropped = new LongAdder();
   private final LongAdder skipped = new LongAdder();
-  private final LongAdder refused = new LongAdder();
+  private final LongAdder failedAttempts = new LongAdder();
   private final LongAdder rejected = new LongAdder();
   private final LongAdder givenBack = new LongAdder();
   private final AtomicLong newestNanos = new AtomicLong();
@@ -86,7 +86,7 @@ public final class Pipe implements AutoCloseable {
   private final StallDetector stallDetector = new StallDetector();
   private final AtomicBoolean isUnreachable =
       new AtomicBoolean(); // the output's state, as last logged
-  private volatile long refusesSince; // System.nanoTime(); 0 = the output accepts items
+  private volatile long failingSince; // System.nanoTime(); 0 = the output accepts items
   private volatile boolean isStopping; // no new items are accepted
   private volatile boolean isClosing; // pending items are no longer awaited
 
@@ -100,7 +100,7 @@ public final class Pipe implements AutoCloseable {
    * @param stored items stored by the output
    * @param dropped items dropped by steps
    * @param skipped items that were not returned to a site that they had passed through
-   * @param refused failed attempts, which are retried
+   * @param failedAttempts failed attempts, which are retried
    * @param rejected items rejected permanently
    * @param lost see {@link Output#lostCount}
    * @param newestNanos when the newest stored item was published, in nanoseconds since the epoch; 0
@@ -112,7 +112,7 @@ public final class Pipe implements AutoCloseable {
       long stored,
       long dropped,
       long skipped,
-      long refused,
+      long failedAttempts,
       long rejected,
       long lost,
       long newestNanos,
@@ -126,7 +126,7 @@ public final class Pipe implements AutoCloseable {
           stored + other.stored,
           dropped + other.dropped,
           skipped + other.skipped,
-          refused + other.refused,
+          failedAttempts + other.failedAttempts,
           rejected + other.rejected,
           lost + other.lost,
           Math.max(newestNanos, other.newestNanos),
@@ -362,9 +362,9 @@ public final class Pipe implements AutoCloseable {
     stallDetector.requestSent(System.nanoTime());
     return written(items)
         .handle(
-            (refusals, failure) -> {
+            (failures, failure) -> {
               stallDetector.responseReceived(System.nanoTime());
-              return settled(items, refusals, failure, retries, failed);
+              return settled(items, failures, failure, retries, failed);
             })
         .thenCompose(next -> next);
   }
@@ -382,7 +382,7 @@ public final class Pipe implements AutoCloseable {
       List<Item> items, Throwable failure, int retries, List<Item> failed) {
     if (items.size() == 1) {
       if (failure instanceof Output.ServerErrorException) {
-        refused.increment();
+        failedAttempts.increment();
         warn(failure.getMessage() + "; retrying the message later");
         failed.addAll(items);
         return CompletableFuture.completedStage(Done.getInstance());
@@ -412,7 +412,7 @@ public final class Pipe implements AutoCloseable {
     boolean isOutage =
         retries == 0
             && failed.size() == batch.size()
-            && (refusesSince != 0 || failed.stream().anyMatch(item -> item.attempts() <= 1));
+            && (failingSince != 0 || failed.stream().anyMatch(item -> item.attempts() <= 1));
     return isOutage ? rest() : CompletableFuture.completedStage(Done.getInstance());
   }
 
@@ -440,7 +440,7 @@ public final class Pipe implements AutoCloseable {
 
   private CompletionStage<Done> settled(
       List<Item> items,
-      List<Output.Failure> refusals,
+      List<Output.Failure> failures,
       Throwable failure,
       int retries,
       List<Item> failed) {
@@ -453,7 +453,7 @@ public final class Pipe implements AutoCloseable {
           || (reason instanceof Output.ServerErrorException && !isStopping)) {
         return isolate(items, reason, retries, failed);
       }
-      refused.add(items.size());
+      failedAttempts.add(items.size());
       if (warn(explained(reason) + "; retrying")) {
         isUnreachable.set(true);
       }
@@ -462,34 +462,34 @@ public final class Pipe implements AutoCloseable {
           retries,
           reason instanceof Output.RetryLaterException later ? later.delay() : Duration.ZERO);
     }
-    List<Item> held = settleUnstored(refusals);
-    confirm(items, refusals);
+    List<Item> held = settleUnstored(failures);
+    confirm(items, failures);
     if (!held.isEmpty()) {
       return again(held, retries, Duration.ZERO);
     }
     boolean isTaking =
-        refusals.size() < items.size() || refusals.stream().anyMatch(Output.Failure::isFinal);
+        failures.size() < items.size() || failures.stream().anyMatch(Output.Failure::isFinal);
     return isTaking ? CompletableFuture.completedStage(Done.getInstance()) : rest();
   }
 
   /** Returns the items that the pipe itself must retry. */
-  private List<Item> settleUnstored(List<Output.Failure> refusals) {
+  private List<Item> settleUnstored(List<Output.Failure> failures) {
     List<Item> held = new ArrayList<>();
-    for (Output.Failure refusal : refusals) {
-      if (refusal.isSkipped()) {
+    for (Output.Failure unstored : failures) {
+      if (unstored.isSkipped()) {
         skipped.increment();
-        refusal.item().receipt().stored();
-      } else if (refusal.isFinal()) {
-        giveUp(refusal.item(), refusal.reason());
+        unstored.item().receipt().stored();
+      } else if (unstored.isFinal()) {
+        giveUp(unstored.item(), unstored.reason());
       } else {
-        refused.increment();
-        if (!giveBack(refusal.item())) {
-          held.add(refusal.item());
+        failedAttempts.increment();
+        if (!giveBack(unstored.item())) {
+          held.add(unstored.item());
         }
       }
     }
-    refusals.stream()
-        .filter(refusal -> !refusal.isSkipped())
+    failures.stream()
+        .filter(unstored -> !unstored.isSkipped())
         .findFirst()
         .ifPresent(first -> warn("rejected messages: " + first.reason()));
     return held;
@@ -501,13 +501,13 @@ public final class Pipe implements AutoCloseable {
    */
   private CompletionStage<Done> rest() {
     long now = System.nanoTime();
-    long since = refusesSince;
+    long since = failingSince;
     if (since == 0) {
-      refusesSince = now;
+      failingSince = now;
       return CompletableFuture.completedStage(Done.getInstance());
     }
     long pause = Math.min(now - since, BACKOFF.max().toNanos());
-    return pause(now + pause, () -> isStopping || refusesSince == 0);
+    return pause(now + pause, () -> isStopping || failingSince == 0);
   }
 
   /**
@@ -527,7 +527,7 @@ public final class Pipe implements AutoCloseable {
     boolean isDue = warnings.allows(System.nanoTime());
     if (isDue) {
       String where = problem.startsWith(output + ": ") ? "" : output + ": ";
-      long count = refused.sum();
+      long count = failedAttempts.sum();
       LOG.warn(
           "{}{}{}", where, problem, count == 0 ? "" : " (" + count + " failed attempts so far)");
     }
@@ -556,11 +556,11 @@ public final class Pipe implements AutoCloseable {
         Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)), system, () -> pause(end, isOver));
   }
 
-  private void confirm(List<Item> items, List<Output.Failure> refusals) {
+  private void confirm(List<Item> items, List<Output.Failure> failures) {
     List<Item> safe = items;
-    if (!refusals.isEmpty()) {
+    if (!failures.isEmpty()) {
       Set<Item> unsafe = Collections.newSetFromMap(new IdentityHashMap<>());
-      refusals.forEach(refusal -> unsafe.add(refusal.item()));
+      failures.forEach(unstored -> unsafe.add(unstored.item()));
       safe = items.stream().filter(item -> !unsafe.contains(item)).toList();
     }
     long newest = 0;
@@ -572,7 +572,7 @@ public final class Pipe implements AutoCloseable {
     newestNanos.accumulateAndGet(newest, Math::max);
     if (!safe.isEmpty()) {
       reachedNanos.set(newest);
-      refusesSince = 0;
+      failingSince = 0;
       if (isUnreachable.get() && isUnreachable.getAndSet(false)) {
         LOG.info("{}: recovered", output);
       }
@@ -590,7 +590,7 @@ public final class Pipe implements AutoCloseable {
         stored.sum(),
         dropped.sum(),
         skipped.sum(),
-        refused.sum(),
+        failedAttempts.sum(),
         rejected.sum(),
         output.lostCount(),
         newestNanos.get(),

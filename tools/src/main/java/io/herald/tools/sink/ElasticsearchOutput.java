@@ -9,8 +9,8 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.ResponseDeadline;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.http.ResponseDeadline;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
@@ -185,17 +185,17 @@ public final class ElasticsearchOutput implements Output {
   @Override
   public CompletionStage<List<Failure>> write(List<Item> items) {
     List<Action> actions = new ArrayList<>(items.size());
-    List<Failure> refusals = new ArrayList<>();
+    List<Failure> rejections = new ArrayList<>();
     for (Item item : items) {
       byte[] document = document(item);
       if (document == null) {
-        refusals.add(new Failure(item, "is not a JSON object; use --wrap to store it", true));
+        rejections.add(new Failure(item, "is not a JSON object; use --wrap to store it", true));
       } else {
         actions.add(new Action(item, lines(item, document)));
       }
     }
     return store(actions)
-        .thenApply(more -> Stream.concat(refusals.stream(), more.stream()).toList());
+        .thenApply(more -> Stream.concat(rejections.stream(), more.stream()).toList());
   }
 
   /** The body on one line; null if it cannot be a document. */
@@ -294,7 +294,7 @@ public final class ElasticsearchOutput implements Output {
       List<Action> actions, HttpResponse<byte[]> answer) {
     int status = answer.statusCode();
     if (status == OK) {
-      return refusals(actions, answer.body());
+      return rejections(actions, answer.body());
     }
     String reason = status + " " + excerpt(answer.body());
     return CompletableFuture.failedStage(
@@ -318,30 +318,30 @@ public final class ElasticsearchOutput implements Output {
     }
   }
 
-  private CompletionStage<List<Failure>> refusals(List<Action> actions, byte[] answer) {
+  private CompletionStage<List<Failure>> rejections(List<Action> actions, byte[] answer) {
     JsonNode all = read(answer);
     if (!all.path("errors").isBoolean()) { // for example, a proxy that accepts every request
       return CompletableFuture.failedStage(
           new IOException("this is not Elasticsearch; it responded: " + excerpt(answer)));
     }
-    List<Failure> refusals = new ArrayList<>();
+    List<Failure> rejections = new ArrayList<>();
     if (all.path("errors").asBoolean()) {
       for (int i = 0; i < actions.size(); i++) {
         JsonNode result = all.path("items").path(i).path(operation.word());
         int status = result.path("status").asInt();
         if (status / 100 != 2 && status != CONFLICT) { // a conflict: the document already exists
-          refusals.add(refusal(actions.get(i).item(), status, result.path("error")));
+          rejections.add(rejection(actions.get(i).item(), status, result.path("error")));
         }
       }
     }
-    return CompletableFuture.completedStage(refusals);
+    return CompletableFuture.completedStage(rejections);
   }
 
   /**
    * Only a document that the index cannot accept is rejected permanently; "validation" means too
    * many shards.
    */
-  private static Failure refusal(Item item, int status, JsonNode error) {
+  private static Failure rejection(Item item, int status, JsonNode error) {
     String type = error.path("type").asText();
     return new Failure(
         item,

@@ -3,8 +3,8 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.file.FileSupport;
+import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output.Reopening;
@@ -167,20 +167,20 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     Map<String, List<Item>> byTopic = new LinkedHashMap<>();
     items.forEach(
         item -> byTopic.computeIfAbsent(item.topic(), any -> new ArrayList<>()).add(item));
-    List<Failure> refusals = new ArrayList<>();
+    List<Failure> rejections = new ArrayList<>();
     IOException failure = null;
     for (Map.Entry<String, List<Item>> each : byTopic.entrySet()) {
       try {
         files.computeIfAbsent(each.getKey(), TopicFile::new).write(each.getValue());
       } catch (IOException e) {
         failure = e;
-        each.getValue().forEach(item -> refusals.add(new Failure(item, e.toString(), false)));
+        each.getValue().forEach(item -> rejections.add(new Failure(item, e.toString(), false)));
       }
     }
-    if (refusals.size() == items.size()) {
+    if (rejections.size() == items.size()) {
       throw failure;
     }
-    return refusals;
+    return rejections;
   }
 
   @Override

@@ -5,8 +5,8 @@ import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.ResponseDeadline;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.http.ResponseDeadline;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import java.io.IOException;
@@ -257,11 +257,11 @@ public final class HttpOutput implements Output {
         .thenApply(
             status -> {
               allTimes.add(start);
-              return isGood(status) ? List.of() : List.of(refused(item, status));
+              return isGood(status) ? List.of() : List.of(rejected(item, status));
             });
   }
 
-  private static Failure refused(Item item, int status) {
+  private static Failure rejected(Item item, int status) {
     String remedy = status / 100 == 3 ? "; use the URL that the server redirects to" : "";
     return new Failure(
         item, "got status code " + status + remedy, PERMANENT_FAILURES.contains(status));

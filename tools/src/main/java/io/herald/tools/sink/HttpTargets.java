@@ -2,8 +2,8 @@ package io.herald.tools.sink;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.retry.Backoff;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.retry.Backoff;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpClient;

@@ -4,7 +4,7 @@ import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.step.JsonBody;
@@ -108,17 +108,18 @@ public final class KafkaOutput extends BlockingOutput {
   @Override
   protected List<Failure> store(List<Item> items) throws IOException {
     List<Future<RecordMetadata>> answers = send(items);
-    List<Failure> refusals = new ArrayList<>();
+    List<Failure> rejections = new ArrayList<>();
     for (int i = 0; i < answers.size(); i++) {
       Throwable failure = failure(answers.get(i));
       if (failure != null) {
-        refusals.add(new Failure(items.get(i), reason(failure), isFinal(failure)));
+        rejections.add(new Failure(items.get(i), reason(failure), isFinal(failure)));
       }
     }
-    if (refusals.size() == items.size() && refusals.stream().noneMatch(Failure::isFinal)) {
-      throw new IOException(refusals.get(0).reason()); // all records failed, so the pipe backs off
+    if (rejections.size() == items.size() && rejections.stream().noneMatch(Failure::isFinal)) {
+      throw new IOException(
+          rejections.get(0).reason()); // all records failed, so the pipe backs off
     }
-    return refusals;
+    return rejections;
   }
 
   private List<Future<RecordMetadata>> send(List<Item> items) throws IOException {

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;

@@ -2,14 +2,14 @@ package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
 
-import io.herald.protocol.http.BoundedBody;
-import io.herald.protocol.http.HttpUrl;
-import io.herald.protocol.http.ResponseDeadline;
+import io.herald.common.http.BoundedBody;
+import io.herald.common.http.HttpUrl;
+import io.herald.common.http.ResponseDeadline;
+import io.herald.common.retry.LogLimit;
+import io.herald.common.text.Printable;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.otlp.LogEntry;
 import io.herald.protocol.otlp.OtlpEncoding;
-import io.herald.protocol.retry.LogLimit;
-import io.herald.protocol.text.Printable;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsPartialSuccess;

@@ -2,8 +2,8 @@ package io.herald.tools.sink;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.protocol.text.Printable;
-import io.herald.protocol.text.Terminal;
+import io.herald.common.text.Printable;
+import io.herald.common.text.Terminal;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import java.io.BufferedOutputStream;

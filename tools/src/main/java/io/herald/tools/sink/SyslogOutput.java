@@ -7,8 +7,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
-import io.herald.protocol.net.Dialer;
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.net.Dialer;
+import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Item;
@@ -220,16 +220,17 @@ public final class SyslogOutput extends BlockingOutput {
 
   private List<Failure> sendDatagrams(List<Item> items) throws IOException {
     InetSocketAddress server = udp.toConnect();
-    List<Failure> refusals = new ArrayList<>();
+    List<Failure> rejections = new ArrayList<>();
     for (Item item : items) {
       byte[] message = message(item);
       if (message.length > DATAGRAM_MAX) {
-        refusals.add(new Failure(item, message.length + " bytes do not fit into a datagram", true));
+        rejections.add(
+            new Failure(item, message.length + " bytes do not fit into a datagram", true));
       } else {
         datagrams.send(new DatagramPacket(message, message.length, server));
       }
     }
-    return refusals;
+    return rejections;
   }
 
   private List<Failure> stream(List<Item> items) throws IOException {

@@ -1,8 +1,8 @@
 package io.herald.tools.sink;
 
 import io.herald.client.ClientSettings;
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.file.FileSupport;
+import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.sink.TarArchive.Compression;

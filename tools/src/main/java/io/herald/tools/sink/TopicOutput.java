@@ -191,7 +191,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
               + " a backlog back there, stop this pipe and use nsq_to_nsq");
     }
     return publish(outgoing, destination)
-        .thenApply(refused -> Stream.concat(refused.stream(), skipped.stream()).toList());
+        .thenApply(rejected -> Stream.concat(rejected.stream(), skipped.stream()).toList());
   }
 
   private static boolean wouldReturn(Item item, Set<String> destination) {
@@ -211,7 +211,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     producer.sendQueued();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> List.<Failure>of())
-        .exceptionallyCompose(failure -> refusals(items, answers));
+        .exceptionallyCompose(failure -> rejections(items, answers));
   }
 
   private CompletableFuture<?> send(Item item, Set<String> destination) {
@@ -232,22 +232,22 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     }
   }
 
-  private CompletionStage<List<Failure>> refusals(
+  private CompletionStage<List<Failure>> rejections(
       List<Item> items, List<CompletableFuture<?>> answers) {
-    List<Failure> refusals = new ArrayList<>();
+    List<Failure> rejections = new ArrayList<>();
     boolean isUnreachable = true;
     for (int i = 0; i < items.size(); i++) {
       Throwable reason = answers.get(i).handle((done, failure) -> failure).join();
       if (reason != null) {
-        refusals.add(
+        rejections.add(
             new Failure(
                 items.get(i), reason.getMessage(), BrokerRejectedException.isPermanent(reason)));
         isUnreachable &= !BrokerRejectedException.isPermanent(reason);
       }
     }
-    return isUnreachable && refusals.size() == items.size()
-        ? CompletableFuture.failedStage(new IOException(refusals.get(0).reason()))
-        : CompletableFuture.completedStage(refusals);
+    return isUnreachable && rejections.size() == items.size()
+        ? CompletableFuture.failedStage(new IOException(rejections.get(0).reason()))
+        : CompletableFuture.completedStage(rejections);
   }
 
   @Override

@@ -1,6 +1,6 @@
 package io.herald.tools.source;
 
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;

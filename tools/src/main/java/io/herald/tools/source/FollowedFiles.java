@@ -2,7 +2,7 @@ package io.herald.tools.source;
 
 import static java.util.function.Predicate.not;
 
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.herald.tools.source;
 
-import io.herald.protocol.file.FileStatus;
+import io.herald.common.file.FileStatus;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;

@@ -1,6 +1,6 @@
 package io.herald.tools.source;
 
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

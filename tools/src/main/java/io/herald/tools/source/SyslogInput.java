@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
-import io.herald.protocol.net.KeepAlive;
-import io.herald.protocol.retry.LogLimit;
+import io.herald.common.net.KeepAlive;
+import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
@@ -284,7 +284,7 @@ public final class SyslogInput implements Input {
         if (senders.size() >= connectionsMax) {
           if (warnings.allows(System.nanoTime())) {
             LOG.warn(
-                "refused a connection from {}: the limit of {} is reached (--max-connections)",
+                "rejected a connection from {}: the limit of {} is reached (--max-connections)",
                 sender.getRemoteSocketAddress(),
                 connectionsMax);
           }
@@ -312,7 +312,7 @@ public final class SyslogInput implements Input {
       read(isEncrypted ? encrypted(plain) : plain);
     } catch (IOException e) {
       if (warnings.allows(System.nanoTime())) {
-        LOG.warn("refused {}: {}", plain.getRemoteSocketAddress(), e.getMessage());
+        LOG.warn("rejected {}: {}", plain.getRemoteSocketAddress(), e.getMessage());
       }
     }
     senders.remove(plain);

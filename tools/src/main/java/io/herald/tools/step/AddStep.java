@@ -3,7 +3,7 @@ package io.herald.tools.step;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.protocol.net.HostName;
+import io.herald.common.net.HostName;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.LinkedHashMap;

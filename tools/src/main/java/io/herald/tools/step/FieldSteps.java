@@ -1,7 +1,7 @@
 package io.herald.tools.step;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.List;

@@ -11,7 +11,7 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step.RejectedException;
 import java.io.ByteArrayOutputStream;

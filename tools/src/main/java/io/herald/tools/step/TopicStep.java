@@ -3,7 +3,7 @@ package io.herald.tools.step;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
-import io.herald.protocol.text.JsonPath;
+import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import io.herald.tools.pipe.TopicPattern;

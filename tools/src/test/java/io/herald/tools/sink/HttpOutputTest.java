@@ -170,7 +170,7 @@ class HttpOutputTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"X", "X-Na me: value", "Content-Length: 5"})
-  void aWrongHeaderIsRefusedAtTheStart(String header) {
+  void aWrongHeaderIsRejectedAtTheStart(String header) {
     HttpOutput output =
         NumberedInput.with(new HttpOutput("test"), "--post=http://x/", "--header=" + header);
     assertThatThrownBy(output::open)
@@ -180,7 +180,7 @@ class HttpOutputTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"search:8080/events", "localhost", "http://", "http://a b/"})
-  void aWrongUrlIsRefusedAtTheStart(String url) {
+  void aWrongUrlIsRejectedAtTheStart(String url) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> NumberedInput.with(new HttpOutput("test"), "--post=" + url).open())
         .withMessageStartingWith(url + " is not a URL");

@@ -81,8 +81,8 @@ class TlsProblemsTest {
               () -> {
                 try (Socket client = server.accept()) {
                   client.getInputStream().readAllBytes();
-                } catch (IOException refused) {
-                  assertThat(refused).isNotNull(); // the client does not like it
+                } catch (IOException rejected) {
+                  assertThat(rejected).isNotNull(); // the client does not like it
                 }
               });
       String problem = connect(server.getLocalPort(), trusted, host);

@@ -22,7 +22,7 @@ class LineSplitterTest {
   }
 
   private void add(long from, long next, byte[] line) {
-    lines.add(from + "-" + next + " " + (line == null ? "refused" : new String(line, UTF_8)));
+    lines.add(from + "-" + next + " " + (line == null ? "rejected" : new String(line, UTF_8)));
   }
 
   @Test
@@ -45,10 +45,10 @@ class LineSplitterTest {
     assertThat(lines).containsExactly("0-4 abc", "4-11 abc", "11-13 x");
 
     lines.clear();
-    LineBuffer refusing = new LineBuffer(3, false);
-    split(new LineSplitter(LINE_FEED, refusing, 0), "abc\nabcdef\nx\n", 2);
-    assertThat(lines).containsExactly("0-4 abc", "4-11 refused", "11-13 x");
-    assertThat(refusing.takeTooLong()).isEqualTo(1);
+    LineBuffer rejecting = new LineBuffer(3, false);
+    split(new LineSplitter(LINE_FEED, rejecting, 0), "abc\nabcdef\nx\n", 2);
+    assertThat(lines).containsExactly("0-4 abc", "4-11 rejected", "11-13 x");
+    assertThat(rejecting.takeTooLong()).isEqualTo(1);
   }
 
   @Test

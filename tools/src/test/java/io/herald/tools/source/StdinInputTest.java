@@ -100,30 +100,30 @@ class StdinInputTest {
 
   @Test
   void aLineThatCannotBeStoredIsKeptOrFailsThePipe() throws Exception {
-    Step refusing =
+    Step rejecting =
         item -> {
           if (item.text().equals("bad")) {
             throw new Step.RejectedException("it is bad");
           }
           return Optional.of(item);
         };
-    assertThatThrownBy(() -> run("good\nbad\ngood\n", List.of(refusing)))
+    assertThatThrownBy(() -> run("good\nbad\ngood\n", List.of(rejecting)))
         .hasMessageContaining("it is bad");
     Path rejects = directory.resolve("rejects");
-    assertThat(run("good\nbad\ngood\n", List.of(refusing), "--rejects=" + rejects)).hasSize(2);
+    assertThat(run("good\nbad\ngood\n", List.of(rejecting), "--rejects=" + rejects)).hasSize(2);
     assertThat(Files.readString(rejects)).isEqualTo("bad\n");
   }
 
   /** Such as a line that is too large for a broker once it is encoded. */
   @Test
-  void aLineThatTheOutputRefusesIsKeptAsItWasRead() throws Exception {
+  void aLineThatTheOutputRejectsIsKeptAsItWasRead() throws Exception {
     Step encoding = item -> Optional.of(item.withBody(new byte[] {1, '\n', 2}));
-    Output refusing =
+    Output rejecting =
         items ->
             CompletableFuture.completedStage(
                 items.stream().map(item -> new Failure(item, "too large", true)).toList());
     Path rejects = directory.resolve("rejects");
-    run("one\ntwo\n", List.of(encoding), refusing, "--rejects=" + rejects);
+    run("one\ntwo\n", List.of(encoding), rejecting, "--rejects=" + rejects);
     assertThat(Files.readString(rejects)).isEqualTo("one\ntwo\n");
   }
 

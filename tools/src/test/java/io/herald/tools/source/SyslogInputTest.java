@@ -130,8 +130,8 @@ class SyslogInputTest {
           authority.clientContext().getSocketFactory().createSocket("127.0.0.1", port)) {
         untrusted.getOutputStream().write("13 <11>app: text".getBytes(UTF_8));
         assertThat(untrusted.getInputStream().read()).isEqualTo(-1);
-      } catch (IOException refused) {
-        assertThat(refused).isNotNull(); // either the write or the read may fail first
+      } catch (IOException rejected) {
+        assertThat(rejected).isNotNull(); // either the write or the read may fail first
       }
       assertThat(syslog.output().items()).hasSize(1);
     }

@@ -145,7 +145,7 @@ class CodingTest {
   }
 
   @Test
-  void textThatIsCompressedWithinTheJweIsRefused() throws Exception {
+  void textThatIsCompressedWithinTheJweIsRejected() throws Exception {
     OctetSequenceKey key = new OctetSequenceKeyGenerator(128).generate();
     JWEObject bomb =
         new JWEObject(

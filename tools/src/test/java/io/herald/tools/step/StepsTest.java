@@ -78,7 +78,7 @@ class StepsTest {
   }
 
   @Test
-  void wrongConditionsAreRefusedAtTheStart() {
+  void wrongConditionsAreRejectedAtTheStart() {
     assertThatThrownBy(() -> step(new FilterStep())).isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> step(new FilterStep(), "--match=("))
         .isInstanceOf(IllegalArgumentException.class);

@@ -56,7 +56,7 @@ public record ClusterProbe(HttpProbe http, HttpProbe lookup) {
     int count = group.path("replicas").size();
     boolean isSettled =
         nodes.contains(group.path("leader").asText())
-            && (group.path("holds_messages").asBoolean() ? count == 3 : count == 3 || count == 5);
+            && (group.path("has_messages").asBoolean() ? count == 3 : count == 3 || count == 5);
     for (JsonNode replica : group.path("replicas")) {
       isSettled &=
           nodes.contains(replica.path("address").asText())
@@ -106,7 +106,7 @@ public record ClusterProbe(HttpProbe http, HttpProbe lookup) {
     return recover(lost, "&execute=true");
   }
 
-  /** The request is refused until the node has noticed the loss. */
+  /** The request is rejected until the node has noticed the loss. */
   private Set<String> recover(List<String> lost, String options) throws Exception {
     String path = "/cluster/recover?lost=" + String.join(",", lost) + options;
     JsonNode report =

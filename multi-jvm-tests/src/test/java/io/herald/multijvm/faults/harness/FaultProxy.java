@@ -99,7 +99,7 @@ public final class FaultProxy implements Closeable {
   }
 
   /** Closes all connections, including new ones, until {@link #heal}. */
-  public void refuse() {
+  public void reject() {
     isRefusing = true;
     cut();
   }
@@ -128,7 +128,7 @@ public final class FaultProxy implements Closeable {
     Socket server = new Socket();
     try {
       if (isRefusing) {
-        throw new IOException("refusing");
+        throw new IOException("rejecting");
       }
       server.connect(target, CONNECT_LIMIT_MILLIS);
     } catch (IOException unreachable) {

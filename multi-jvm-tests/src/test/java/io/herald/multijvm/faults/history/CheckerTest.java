@@ -66,8 +66,8 @@ class CheckerTest {
     finish(again(requeued, 2));
     Send batch = publish(3, 0);
     batch.messages.forEach(message -> finish(receive(message, message.number, 1)));
-    Send refused = invoke(1, 0);
-    history.failed(refused, "E_PUB_FAILED disk full");
+    Send rejected = invoke(1, 0);
+    history.failed(rejected, "E_PUB_FAILED disk full");
 
     Report report = check();
     assertThat(report.violations()).isEmpty();
@@ -111,10 +111,10 @@ class CheckerTest {
     finish(receive(unknown));
     history.failed(unknown, "E_PUB_FAILED it is unknown whether this is stored: it broke");
     assertThat(check().violations()).isEmpty();
-    Send refused = invoke(1, 0);
-    finish(receive(refused));
-    history.failed(refused, "E_PUB_FAILED disk full");
-    assertViolation("refused, but came");
+    Send rejected = invoke(1, 0);
+    finish(receive(rejected));
+    history.failed(rejected, "E_PUB_FAILED disk full");
+    assertViolation("rejected, but came");
   }
 
   @Test
@@ -353,7 +353,7 @@ class CheckerTest {
     kill();
     for (int i = 0; i < 70; i++) {
       now += 500;
-      history.unknown(invoke(1, 0), "refused");
+      history.unknown(invoke(1, 0), "rejected");
     }
     assertViolation("I9_RECOVERED: an OK came first at null");
   }

@@ -219,9 +219,9 @@ public final class History implements AutoCloseable {
   }
 
   /** FIN, REQ or TOUCH was rejected. */
-  public void refused(Receipt receipt, String frame) {
+  public void rejected(Receipt receipt, String frame) {
     errorFrames.add(frame);
-    say(receipt, State.REFUSED, frame);
+    say(receipt, State.REJECTED, frame);
   }
 
   private void say(Receipt receipt, State state, String what) {

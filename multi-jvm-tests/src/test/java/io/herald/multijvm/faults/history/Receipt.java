@@ -11,7 +11,7 @@ public final class Receipt {
     FINISHED,
     REQUEUED,
     /** FIN, REQ or TOUCH was rejected, because the message was no longer in flight. */
-    REFUSED
+    REJECTED
   }
 
   public final Message message;

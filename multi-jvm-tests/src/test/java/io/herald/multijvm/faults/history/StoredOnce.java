@@ -35,7 +35,7 @@ final class StoredOnce {
     Message message = receipt.message;
     long at = receipt.receivedAt;
     if (message.publish.isRejected()) {
-      violations.add(I2_EXPECTED, "refused, but came: " + receipt + "; " + message.publish);
+      violations.add(I2_EXPECTED, "rejected, but came: " + receipt + "; " + message.publish);
     } else if (!receipt.isOriginal()) {
       if (!message.isDoubtful && !channel.mayBeDeadLetter(message, at)) {
         violations.add(

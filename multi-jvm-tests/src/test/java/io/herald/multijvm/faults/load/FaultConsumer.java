@@ -116,20 +116,20 @@ final class FaultConsumer implements Runnable {
     } else if (frame.isHeartbeat()) {
       connection.nop();
     } else if (frame.type() == Frame.ERROR) {
-      noteRefusal(frame.text());
+      noteRejection(frame.text());
     } else if (frame.text().equals("CLOSE_WAIT")) {
       throw new IOException("told to close");
     }
   }
 
   /** {@code E_FIN_FAILED FIN 0123456789abcdef failed ID not in flight}. */
-  private void noteRefusal(String text) {
+  private void noteRejection(String text) {
     String[] words = text.split(" ", 4);
     Receipt receipt = words.length > 2 ? open.get(words[2]) : null;
     if (receipt == null) {
       history.errorFrame(session.toString(), text);
     } else {
-      history.refused(receipt, text);
+      history.rejected(receipt, text);
     }
   }
 

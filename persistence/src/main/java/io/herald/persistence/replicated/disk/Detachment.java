@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.disk;
 
 import akka.Done;
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
@@ -17,7 +18,6 @@ import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -356,7 +356,7 @@ public final class Detachment {
           Proposal.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
-          .exceptionally(refused -> null) // duplicates; the store records all other failures
+          .exceptionally(rejected -> null) // duplicates; the store records all other failures
           .join();
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
       LOG.debug("Skipped an unreadable change, as all nodes do", malformed);

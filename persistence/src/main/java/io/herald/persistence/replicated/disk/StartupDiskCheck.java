@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated.disk;
 
 import io.herald.cluster.runtime.Incident;
+import io.herald.common.file.FileStatus;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -17,8 +19,6 @@ import io.herald.persistence.replicated.raft.StoredEntry;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
-import io.herald.protocol.file.FileStatus;
-import io.herald.protocol.retry.LogLimit;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
@@ -180,7 +180,7 @@ public record StartupDiskCheck(
     while (true) {
       List<Endpoint> seeds = settings.members();
       Admission.Entry entry = Admission.enter(own, true, seeds, statuses.pollTransitively(seeds));
-      if (entry.isRefused()) {
+      if (entry.isRejected()) {
         throw new IllegalStateException(entry.reason());
       } else if (delay.hasPassed(entry.cluster().isPresent())) {
         return entry.cluster().orElseThrow();

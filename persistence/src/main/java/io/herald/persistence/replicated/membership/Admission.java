@@ -40,15 +40,15 @@ public final class Admission {
    * The decision for a node that has no cluster yet.
    *
    * @param cluster the cluster to join; empty if the node must wait or is rejected
-   * @param isRefused whether the rejection is permanent
+   * @param isRejected whether the rejection is permanent
    * @param reason a message for the operator, if there is no cluster
    */
-  public record Entry(Optional<Cluster> cluster, boolean isRefused, String reason) {
+  public record Entry(Optional<Cluster> cluster, boolean isRejected, String reason) {
     private static Entry into(Cluster cluster) {
       return new Entry(Optional.of(cluster), false, "");
     }
 
-    private static Entry refused(String reason) {
+    private static Entry rejected(String reason) {
       return new Entry(Optional.empty(), true, reason);
     }
 
@@ -110,7 +110,7 @@ public final class Admission {
       Cluster cluster = clustered.get().cluster().orElseThrow();
       Endpoint node = clustered.get().self().node();
       if (hasStore) {
-        return Entry.refused(bothHaveData(node));
+        return Entry.rejected(bothHaveData(node));
       }
       return cluster.founders().contains(own.self())
               || parts(cluster, others.values())
@@ -123,7 +123,7 @@ public final class Admission {
       String bootstrap =
           "To bootstrap a new cluster, list at least three seeds, including this node";
       return hasStore
-          ? Entry.refused("this node has data, so it cannot join another cluster. " + bootstrap)
+          ? Entry.rejected("this node has data, so it cannot join another cluster. " + bootstrap)
           : Entry.waiting(
               "Waiting to join the cluster of %s. %s".formatted(names(seeds, " or "), bootstrap));
     }
@@ -220,7 +220,7 @@ public final class Admission {
         .findFirst()
         .map(
             other ->
-                Entry.refused(
+                Entry.rejected(
                     ("%s belongs to another cluster (%s instead of %s). Check --cluster-name and"
                             + " --cluster-seed. Two clusters cannot be merged, and each may have the only copy"
                             + " of some messages")

@@ -110,24 +110,24 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
         Stream.concat(disks.stream(), removed.stream())
             .map(RaftMember::node)
             .collect(Collectors.toSet());
-    refuse(
+    reject(
         lost.stream().filter(node -> !known.contains(node)),
         "not a member: %s. herald cluster status lists the nodes");
-    refuse(
+    reject(
         lost.stream().filter(responding::contains),
         "named as lost, but responding: %s. Leave such a node out of --lost, even if its disk is new, or stop it first");
-    refuse(
+    reject(
         disks.stream()
             .filter(disk -> !removed.contains(disk))
             .map(RaftMember::node)
             .filter(node -> !lost.contains(node) && !responding.contains(node)),
         "no response from %s, which may have newer data. Restart each such node, or add it to --lost if it is lost permanently");
-    refuse(
+    reject(
         survey.statuses().keySet().stream().filter(node -> !survey.isUp(node)),
         "replication has stopped on %s, which may have newer data. Restart each such node, or stop it and add it to --lost");
   }
 
-  private static void refuse(Stream<Endpoint> culprits, String message) {
+  private static void reject(Stream<Endpoint> culprits, String message) {
     List<Endpoint> nodes = culprits.distinct().sorted(Placement.BY_NAME).toList();
     if (!nodes.isEmpty()) {
       throw new IllegalStateException(message.replace("%s", Admission.names(nodes, " and ")));

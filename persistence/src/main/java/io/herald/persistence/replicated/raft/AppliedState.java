@@ -1,9 +1,9 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles.DamagedException;
-import io.herald.protocol.file.FileStatus;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;

@@ -84,7 +84,7 @@ public final class ProposalQueue {
         return change.outcome();
       }
     }
-    refuse(change);
+    reject(change);
     return change.outcome();
   }
 
@@ -132,7 +132,7 @@ public final class ProposalQueue {
     passBarriers();
   }
 
-  /** See {@link io.herald.cluster.leadership.Ownership#awaitWrites}. */
+  /** See {@link io.herald.cluster.leadership.LeaderEpoch#awaitWrites}. */
   public CompletableFuture<Done> awaitWrites() {
     var passed = new CompletableFuture<Done>();
     synchronized (this) {
@@ -189,7 +189,7 @@ public final class ProposalQueue {
       tooLarge = waiting.stream().filter(this::isTooLarge).toList();
       waiting.removeIf(this::isTooLarge);
     }
-    tooLarge.forEach(this::refuse);
+    tooLarge.forEach(this::reject);
   }
 
   /** The largest change that currently fits into an entry, in bytes. */
@@ -201,7 +201,7 @@ public final class ProposalQueue {
     return Proposal.HEADER_BYTES + change.size() > entryBytesMax;
   }
 
-  private void refuse(Change change) {
+  private void reject(Change change) {
     String reason =
         "a change of %d bytes is too large for a Raft entry, whose limit is %d"
             .formatted(change.size(), entryBytesMax);

@@ -1,9 +1,9 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.util.List;
 

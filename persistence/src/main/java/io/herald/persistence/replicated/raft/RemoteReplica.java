@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.StoreCopy;
@@ -12,7 +13,6 @@ import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
 import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
 import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine.Snapshot;
-import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.DiskSpace;
@@ -21,7 +22,6 @@ import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
-import io.herald.protocol.retry.Backoff;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
@@ -240,7 +240,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     CompletableFuture<?> whole =
         CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
-            .exceptionally(refused -> null); // the sender handles the failure
+            .exceptionally(rejected -> null); // the sender handles the failure
     count(content, whole);
     applying = applying.isDone() ? whole : applying.thenCombine(whole, (one, other) -> null);
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());

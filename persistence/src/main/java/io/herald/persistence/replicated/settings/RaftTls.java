@@ -17,10 +17,10 @@ import javax.net.ssl.TrustManager;
  *
  * @param keyManager queried for the key on each handshake, so that the key can be rotated; likewise
  *     {@code trustManager}
- * @param refused receives the reason why an incoming connection failed
+ * @param rejected receives the reason why an incoming connection failed
  */
 public record RaftTls(
-    KeyManager keyManager, TrustManager trustManager, Consumer<Throwable> refused) {
+    KeyManager keyManager, TrustManager trustManager, Consumer<Throwable> rejected) {
   private static final String[] PROTOCOLS = {"TLSv1.3"};
 
   /** ChaCha20 if the JVM runs without C2, because only C2 uses the CPU's AES-GCM instructions. */
@@ -61,7 +61,7 @@ public record RaftTls(
       // Do not log port probes that disconnect immediately.
       if (failure.getCause() instanceof SSLException
           || !(failure.getCause() instanceof IOException)) {
-        refused.accept(failure);
+        rejected.accept(failure);
       }
       throw failure;
     }

@@ -4,11 +4,11 @@ import static io.herald.persistence.replicated.membership.SimulationChecker.chec
 
 import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.cluster.membership.RecoveryReport.Source;
+import io.herald.common.text.GoDuration;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.membership.SimulatedNode.Disk;
 import io.herald.persistence.replicated.membership.SimulatedReplica.Log;
-import io.herald.protocol.text.GoDuration;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -682,7 +682,7 @@ final class ClusterSimulation {
       if (Removal.progress(survey, disk.orElseThrow(), noObstacles).remainingReplicas() == 0) {
         onRemoved(survey.map(), disk.orElseThrow());
       }
-    } catch (IllegalStateException refusedOrCanceled) {
+    } catch (IllegalStateException rejectedOrCanceled) {
       removing.remove(node);
     }
     return survey.map();
@@ -763,8 +763,8 @@ final class ClusterSimulation {
         .allMatch(node -> node.map().equals(coordinator.identity.map()))) {
       try {
         execute(coordinator, survey, Recovery.of(survey, names, responding, stored(survey), tick));
-      } catch (IllegalStateException refused) {
-        count("refused recovery");
+      } catch (IllegalStateException rejected) {
+        count("rejected recovery");
       }
     }
   }

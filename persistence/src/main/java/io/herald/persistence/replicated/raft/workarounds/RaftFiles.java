@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated.raft.workarounds;
 
+import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.protocol.file.FileStatus;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

@@ -1,2 +1,0 @@
-/** File system queries that the broker and the tools share. */
-package io.herald.protocol.file;

@@ -1,2 +1,0 @@
-/** Code that all of Herald's HTTP clients share. */
-package io.herald.protocol.http;

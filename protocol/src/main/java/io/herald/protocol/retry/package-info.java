@@ -1,2 +1,0 @@
-/** How often clients, tools and nodes retry and log a failure that repeats. */
-package io.herald.protocol.retry;

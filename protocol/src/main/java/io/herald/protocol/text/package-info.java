@@ -1,2 +1,0 @@
-/** Text handling, including the Go notation that NSQ flags and files use. */
-package io.herald.protocol.text;

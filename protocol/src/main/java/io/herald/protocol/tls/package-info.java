@@ -1,2 +1,0 @@
-/** TLS code that the broker and its clients share. */
-package io.herald.protocol.tls;
