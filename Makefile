@@ -2,7 +2,7 @@
 
 # The format check and Error Prone, which only sees code as it is compiled, hence the clean build
 lint:
-	./mvnw -q -Plint clean test-compile
+	./mvnw -q -Plint,all clean test-compile
 
 check:
 	./mvnw --batch-mode verify
@@ -43,7 +43,7 @@ path:
 
 # Screenshots of the console for the documentation, from a node with some traffic; takes six minutes
 pictures:
-	./mvnw -q -pl multi-jvm-tests -am -Dpictures.phase=process-test-classes process-test-classes
+	./mvnw -q -Pall -pl multi-jvm-tests -am -Dpictures.phase=process-test-classes process-test-classes
 
 # Regenerates NOTICE after a dependency was added or removed
 notice:

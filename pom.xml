@@ -11,6 +11,7 @@
   <packaging>pom</packaging>
   <name>Herald</name>
   <description>An NSQ-compatible message broker cluster for the JVM.</description>
+  <!-- Only Maven Central needs the repository's address; pass it as -Dhome=URL. -->
   <url>${home}</url>
   <inceptionYear>2026</inceptionYear>
   <licenses>
@@ -37,8 +38,6 @@
     <module>testkit</module>
     <module>client</module>
     <module>client/spring</module>
-    <module>client/flume</module>
-    <module>client/spark</module>
     <module>tools</module>
     <module>cluster-config</module>
     <module>cluster</module>
@@ -47,21 +46,13 @@
     <module>broker</module>
     <module>http-api</module>
     <module>console</module>
-    <module>apps/cassandra-server</module>
     <module>apps</module>
-    <module>client/junit</module>
-    <module>client/spring/example</module>
-    <module>benchmarks</module>
-    <module>multi-jvm-tests/log-servers</module>
-    <module>multi-jvm-tests/spring-boot-4</module>
     <module>multi-jvm-tests</module>
   </modules>
 
   <properties>
     <!-- Herald's version; also set in client/spring/example, which is a separate project. -->
     <revision>1.0.0</revision>
-    <!-- The repository's address, for the POMs in Maven Central. -->
-    <home>https://herald.io/herald</home>
     <!-- Published modules set this to ossrh, which produces a POM without a parent. -->
     <flatten.mode>resolveCiFriendliesOnly</flatten.mode>
     <maven.deploy.skip>true</maven.deploy.skip>
@@ -469,6 +460,11 @@
         <artifactId>playwright</artifactId>
         <version>${playwright.version}</version>
         <exclusions>
+          <!-- 200 MB, which multi-jvm-tests adds with -Pall. -->
+          <exclusion>
+            <groupId>com.microsoft.playwright</groupId>
+            <artifactId>driver-bundle</artifactId>
+          </exclusion>
           <exclusion>
             <groupId>org.slf4j</groupId>
             <artifactId>slf4j-simple</artifactId>
@@ -728,9 +724,20 @@
   </build>
 
   <profiles>
-    <!-- Adds the long tests: other servers, simulated power loss, random faults. -->
+    <!-- Adds the long tests, and the modules that the short tests do not need. Tag every test in
+         these modules "long", or CI does not run it. -->
     <profile>
       <id>all</id>
+      <modules>
+        <module>client/flume</module>
+        <module>client/spark</module>
+        <module>apps/cassandra-server</module>
+        <module>client/junit</module>
+        <module>client/spring/example</module>
+        <module>benchmarks</module>
+        <module>multi-jvm-tests/log-servers</module>
+        <module>multi-jvm-tests/spring-boot-4</module>
+      </modules>
       <properties>
         <tests.left.out/>
         <tests.brief>false</tests.brief>

@@ -41,46 +41,6 @@
       <artifactId>herald-testkit</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- Installs the jars before the tests run, without adding them to the test class path. -->
-    <dependency>
-      <groupId>io.herald</groupId>
-      <artifactId>herald-cassandra-server</artifactId>
-      <version>0</version>
-      <type>pom</type>
-      <scope>test</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
-      <groupId>io.herald</groupId>
-      <artifactId>herald-log-servers</artifactId>
-      <version>0</version>
-      <type>pom</type>
-      <scope>test</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
-      <groupId>io.herald</groupId>
-      <artifactId>herald-spring-boot-4</artifactId>
-      <version>0</version>
-      <type>pom</type>
-      <scope>test</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
     <dependency>
       <groupId>com.sproutsocial</groupId>
       <artifactId>nsq-j</artifactId>
@@ -94,16 +54,6 @@
     <dependency>
       <groupId>io.herald</groupId>
       <artifactId>herald-spring-boot-starter</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.herald</groupId>
-      <artifactId>herald-flume</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.herald</groupId>
-      <artifactId>herald-spark</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -219,4 +169,69 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- What only the long tests need. -->
+    <profile>
+      <id>all</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.herald</groupId>
+          <artifactId>herald-flume</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.herald</groupId>
+          <artifactId>herald-spark</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>com.microsoft.playwright</groupId>
+          <artifactId>driver-bundle</artifactId>
+          <version>${playwright.version}</version>
+          <scope>test</scope>
+        </dependency>
+        <!-- Installs the jars before the tests run, without adding them to the test class path. -->
+        <dependency>
+          <groupId>io.herald</groupId>
+          <artifactId>herald-cassandra-server</artifactId>
+          <version>0</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>io.herald</groupId>
+          <artifactId>herald-log-servers</artifactId>
+          <version>0</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>io.herald</groupId>
+          <artifactId>herald-spring-boot-4</artifactId>
+          <version>0</version>
+          <type>pom</type>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -1,7 +1,6 @@
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.rabbitmq.client.Address;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import io.herald.benchmarks.FixedLogLines;
@@ -11,7 +10,6 @@ import io.nats.client.Nats;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.StreamConfiguration;
 import java.io.File;
-import java.net.URI;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,7 +18,6 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -47,8 +44,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * Runs four loads of {@code herald bench} through a broker's official Java client, and writes the
- * same JSON. The load "sync" measures one synchronous publisher on a new cluster instead, cold and
- * warm. Started by compare.sh.
+ * same JSON. Started by compare.sh.
  *
  * <p>Arguments: kafka, kafka-fsync, rabbitmq, nats or herald; port; replicas; broker PID or 0;
  * loads; rounds; seconds per round; seconds of warm-up; JSON file.
@@ -56,7 +52,6 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 public final class ClientBench {
   private static final String HOST = "127.0.0.1";
   private static final int BODY_BYTES = 200;
-  private static final int NODE_PORTS = 1000; // the distance between the ports of two nodes
   private static final int PREFETCH = 2500;
   private static final int TIMEOUT_SECONDS = 60;
   private static final ExecutorService THREADS = Executors.newCachedThreadPool();
@@ -83,12 +78,7 @@ public final class ClientBench {
 
   /** One topic, queue or stream. Each publisher and each consumer has its own connection. */
   private interface Topic {
-    Publisher publisher(int nodePort, boolean isPipelined) throws Exception;
-
-    /** The port of the leader; empty if it is unknown or the client finds the leader itself. */
-    default OptionalInt leaderPort() throws Exception {
-      return OptionalInt.empty();
-    }
+    Publisher publisher(boolean isPipelined) throws Exception;
 
     /** Passes each message to the handler, and then acknowledges it. */
     void consume(Consumer<byte[]> handler) throws Exception;
@@ -132,11 +122,7 @@ public final class ClientBench {
             case "herald" -> herald(port, name);
             default -> throw new IllegalArgumentException("unknown broker " + args[0]);
           };
-      if (load.equals("sync")) {
-        schedule.coldAndWarm(topic, port);
-      } else {
-        schedule.warm(new Run(topic, port, Load.valueOf(load), pid));
-      }
+      schedule.measure(new Run(topic, Load.valueOf(load), pid));
       mapper.writerWithDefaultPrettyPrinter().writeValue(file, root);
       while (!OPEN.isEmpty()) {
         OPEN.pop().close();
@@ -147,53 +133,17 @@ public final class ClientBench {
   /** Warms up and measures, and adds the results to {@code loads}. Times are in seconds. */
   private record Schedule(
       String broker, int rounds, double seconds, double warmUp, ArrayNode loads) {
-    void warm(Run run) throws Exception {
+    void measure(Run run) throws Exception {
       run.round(0, loads.objectNode());
-      warmUp(List.of(run));
-      measure(List.of(run), List.of(run.load.name()));
-    }
-
-    /** Kafka does not forward, so both of its publishers are at the leader. */
-    void coldAndWarm(Topic topic, int firstPort) throws Exception {
-      OptionalInt leader = topic.leaderPort();
-      int near = leader.orElse(firstPort);
-      int far = near == firstPort ? firstPort + NODE_PORTS : firstPort;
-      String second = leader.isPresent() ? "forwarded" : "leader";
-      List<Run> runs =
-          List.of(new Run(topic, near, Load.psync1, 0), new Run(topic, far, Load.psync1, 0));
-      for (Run run : runs) {
-        run.round(0, loads.objectNode()); // connects
-        run.round(0, loads.objectNode()); // sizes the first round
-      }
-      measure(runs, List.of("cold-leader", "cold-" + second));
-      warmUp(runs);
-      measure(runs, List.of("warm-leader", "warm-" + second));
-      if (!topic.leaderPort().equals(leader)) {
-        throw new IllegalStateException("the leader has moved; run the benchmark again");
-      }
-    }
-
-    private void warmUp(List<Run> runs) throws Exception {
       long end = System.nanoTime() + (long) (warmUp * 1e9);
       while (System.nanoTime() < end) {
-        for (Run run : runs) {
-          run.round(seconds / 4, loads.objectNode());
-        }
+        run.round(seconds / 4, loads.objectNode());
       }
-    }
-
-    /** Alternates between the runs, so that they see an equally warm broker. */
-    private void measure(List<Run> runs, List<String> names) throws Exception {
-      List<ArrayNode> results = new ArrayList<>();
-      for (String name : names) {
-        results.add(loads.addObject().put("load", name).putObject("brokers").putArray(broker));
-      }
+      String name = run.load.name();
+      ArrayNode results = loads.addObject().put("load", name).putObject("brokers").putArray(broker);
       for (int round = 0; round < rounds; round++) {
-        for (int i = 0; i < runs.size(); i++) {
-          Run run = runs.get(i);
-          run.round(seconds, results.get(i).addObject());
-          System.out.printf("%-14s %-16s %,10.0f messages/s%n", names.get(i), broker, run.rate);
-        }
+        run.round(seconds, results.addObject());
+        System.out.printf("%-14s %-16s %,10.0f messages/s%n", name, broker, run.rate);
       }
     }
   }
@@ -210,14 +160,14 @@ public final class ClientBench {
     private int firstMissing;
     private volatile Throwable failure;
 
-    Run(Topic topic, int port, Load load, long pid) throws Exception {
+    Run(Topic topic, Load load, long pid) throws Exception {
       this.load = load;
       this.pid = pid;
       for (int i = 0; i < load.consumers; i++) {
         topic.consume(this::receive);
       }
       for (int i = 0; i < load.publishers; i++) {
-        publishers.add(topic.publisher(port, load.window > 1));
+        publishers.add(topic.publisher(load.window > 1));
       }
     }
 
@@ -325,7 +275,7 @@ public final class ClientBench {
         .get();
     return new Topic() {
       @Override
-      public Publisher publisher(int nodePort, boolean isPipelined) {
+      public Publisher publisher(boolean isPipelined) {
         Map<String, Object> config = new HashMap<>(server);
         config.put("acks", "all");
         config.put("linger.ms", isPipelined ? 5 : 0);
@@ -375,14 +325,8 @@ public final class ClientBench {
     OPEN.push(() -> admin.queueDelete(name));
     return new Topic() {
       @Override
-      public OptionalInt leaderPort() {
-        return OptionalInt.of(port);
-      }
-
-      @Override
-      public Publisher publisher(int nodePort, boolean isPipelined) throws Exception {
-        Channel channel =
-            open(factory.newConnection(List.of(new Address(HOST, nodePort)))).createChannel();
+      public Publisher publisher(boolean isPipelined) throws Exception {
+        Channel channel = open(factory.newConnection()).createChannel();
         channel.confirmSelect();
         var pending = new ConcurrentSkipListMap<Long, Consumer<Throwable>>();
         channel.addConfirmListener(
@@ -424,8 +368,8 @@ public final class ClientBench {
     OPEN.push(() -> admin.deleteStream(name));
     return new Topic() {
       @Override
-      public Publisher publisher(int nodePort, boolean isPipelined) throws Exception {
-        var stream = open(Nats.connect("nats://" + HOST + ":" + nodePort)).jetStream();
+      public Publisher publisher(boolean isPipelined) throws Exception {
+        var stream = open(Nats.connect(url)).jetStream();
         if (isPipelined) {
           return (body, done) ->
               stream.publishAsync(name, body).whenComplete((ack, error) -> done.accept(error));
@@ -457,23 +401,8 @@ public final class ClientBench {
     String address = HOST + ":" + port;
     return new Topic() {
       @Override
-      public OptionalInt leaderPort() throws Exception {
-        try (var producer = io.herald.client.Producer.to(address)) {
-          producer.publish(name, new byte[BODY_BYTES]); // creates the topic
-        }
-        for (int node = port; ; node += NODE_PORTS) { // fails after the last node
-          String stats = "http://%s:%d/stats?format=json&local=true&topic=%s";
-          try (var in = URI.create(stats.formatted(HOST, node + 1, name)).toURL().openStream()) {
-            if (new String(in.readAllBytes()).contains("\"topic_name\"")) {
-              return OptionalInt.of(node);
-            }
-          }
-        }
-      }
-
-      @Override
-      public Publisher publisher(int nodePort, boolean isPipelined) {
-        var producer = open(io.herald.client.Producer.to(HOST + ":" + nodePort));
+      public Publisher publisher(boolean isPipelined) {
+        var producer = open(io.herald.client.Producer.to(address));
         if (isPipelined) {
           return (body, done) ->
               producer.send(name, body).whenComplete((stored, error) -> done.accept(error));

@@ -4,13 +4,12 @@
 #   benchmarks/peers/compare.sh benchmarks/results [BROKER...]
 #   ./herald bench --report benchmarks/results
 #
-# BROKER is one or more of the names in $all below; the default is all of them (about 25 minutes).
-# Needs Linux, Maven, a built Herald, and nsqd, nats-server and rabbitmq-server in PATH. Maven
+# BROKER is one or more of the names in $all below; the default is all of them (about 15 minutes).
+# Needs Linux, a built Herald, and nsqd, nats-server and rabbitmq-server in PATH. Maven
 # downloads Kafka and the client libraries. Everything listens on 127.0.0.1.
 set -eu
 
 all="herald herald-process nsqd kafka rabbitmq nats nats-fsync herald3 kafka3 rabbitmq3 nats3"
-all="$all herald-sync rabbitmq-sync kafka-sync"
 here=$(cd "$(dirname "$0")" && pwd)
 : "${CHECKOUT:=$here/../..}"          # the Herald to measure
 : "${BENCH:=$CHECKOUT/herald bench}"  # its load generator
@@ -23,9 +22,9 @@ mkdir -p "$out" "$WORK/logs"
 data=$WORK/data
 export ERL_EPMD_PORT=21369 ERL_EPMD_ADDRESS=127.0.0.1
 
-[ -d "$WORK/lib" ] || mvn -B -q -f "$here/pom.xml" -DoutputDirectory="$WORK/lib" \
+[ -d "$WORK/lib" ] || "$here/../../mvnw" -B -q -f "$here/pom.xml" -DoutputDirectory="$WORK/lib" \
   org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
-classpath=$WORK/classes:$(echo "$CHECKOUT"/apps/target/herald/lib/herald-{client,protocol}-*.jar | tr ' ' :):$WORK/lib/*
+classpath=$WORK/classes:$(echo "$CHECKOUT"/apps/target/herald/lib/herald-{client,protocol,common}-*.jar | tr ' ' :):$WORK/lib/*
 [ "$WORK/classes/ClientBench.class" -nt "$here/ClientBench.java" ] ||
   javac -proc:none -cp "$classpath" -d "$WORK/classes" "$here/ClientBench.java" \
     "$here"/../src/main/java/io/herald/benchmarks/{Bodies,FixedLogLines,LogLines,NumberedMessages}.java
@@ -68,9 +67,6 @@ client_bench() { # NAME CLIENT PORT REPLICAS PID WARM_UP: measures through a Jav
   java -Xms2g -Xmx2g -XX:+UseParallelGC -XX:ThreadPriorityPolicy=1 -XX:CompilerThreadPriority=-15 \
     -cp "$classpath" ClientBench "$2" "$3" "$4" "$5" \
     "$LOADS" "$ROUNDS" "$ROUND_SECONDS" "${WARM_UP:-$6}" "$out/$1.json" 2>>"$WORK/logs/$broker.log"
-}
-sync_bench() { # CLIENT PORT: one synchronous publisher, with the same schedule for every cluster
-  LOADS=sync client_bench "$broker" "$1" "$2" 3 0 90
 }
 
 start_herald() { # NODE FLAG...
@@ -178,9 +174,6 @@ measure() {
     kafka3) start_kafka 3 && client_bench kafka3 kafka 21092 3 0 19 ;;
     rabbitmq3) start_rabbitmq 3 && client_bench rabbitmq3 rabbitmq 21672 3 0 3 ;;
     nats3) start_nats 3 "" && client_bench nats3 nats 21222 3 0 3 ;;
-    herald-sync) start_herald3 && sync_bench herald 21150 ;;
-    rabbitmq-sync) start_rabbitmq 3 && sync_bench rabbitmq 21672 ;;
-    kafka-sync) start_kafka 3 && sync_bench kafka-fsync 21092 ;;
     *) echo "unknown broker $broker; choose from: $all" >&2 && false ;;
   esac
 }
@@ -211,10 +204,7 @@ for broker in ${*:-$all}; do
   echo "$(date +%T) $broker"
   mkdir -p "$data"
   rm -f "$out/$broker.json"
-  case $broker in # the two comparisons can be repeated separately
-    *-sync) grep -Ev '"(nsqd|NATS|jnats)"' "$WORK/setup.json" >"$out/setup-sync.json" ;;
-    *) cp "$WORK/setup.json" "$out" ;;
-  esac
+  cp "$WORK/setup.json" "$out"
   : >"$WORK/logs/$broker.log"
   measure || { status=1 && echo "$broker failed; see $WORK/logs/$broker.log" >&2; }
   stop

@@ -98,7 +98,7 @@ case ${1:-} in
     bench=$home/benchmarks/target/herald/lib # a build of Herald deletes it
     if [ ! -f "$bench/herald-benchmarks.jar" ]; then
       echo "Building the load generator (first use only)…" >&2
-      maven benchmarks
+      maven benchmarks -P all
     fi
     # shellcheck disable=SC2086 # HERALD_JAVA_OPTS may hold several options
     exec "$java" -Xmx"${HERALD_HEAP:-1g}" ${HERALD_JAVA_OPTS:-} -cp "$bench/*" io.herald.benchmarks.Bench "$@"
@@ -114,5 +114,5 @@ if [ ! -f "$jar" ]; then
 fi
 if [ "${1:-}" = cassandra ] && [ ! -d "$home/apps/cassandra-server/target/lib" ]; then
   echo "Downloading Cassandra (first use only)…" >&2
-  maven apps/cassandra-server
+  maven apps/cassandra-server -P all
 fi

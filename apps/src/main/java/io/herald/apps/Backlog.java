@@ -27,10 +27,7 @@ final class Backlog {
   private static final Logger LOG = LoggerFactory.getLogger(Backlog.class);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  /**
-   * The number of consecutive polls that must find no messages. One is not enough, because new
-   * messages are counted with a short delay.
-   */
+  /** This many polls in a row must find no messages, because the stats lag behind publishes. */
   private static final int EMPTY_POLLS = 2;
 
   private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
@@ -67,10 +64,7 @@ final class Backlog {
     }
   }
 
-  /**
-   * The reason not to route publishers to this node; empty unless the node is waiting for consumers
-   * to drain its backlog.
-   */
+  /** Why publishers should avoid this node; empty unless it is draining its backlog. */
   Optional<String> awaitedBecause() {
     return isAwaited.get()
         ? Optional.of("accepts no more messages, and stops when consumers have finished " + left())

@@ -27,9 +27,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/**
- * {@code herald cassandra}: runs a server in the foreground until it exits or receives a signal.
- */
 @Command(
     name = "cassandra",
     description =
@@ -160,10 +157,7 @@ final class CassandraCommand implements Callable<Integer> {
     return FAILED;
   }
 
-  /**
-   * The last error in Cassandra's log, or in its console output if it failed before logging
-   * started.
-   */
+  /** The last line in these files that mentions an error or an exception. */
   private static String lastError(Path... logs) {
     String last = "no error was logged";
     for (Path log : logs) {

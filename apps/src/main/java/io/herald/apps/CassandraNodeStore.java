@@ -65,9 +65,7 @@ final class CassandraNodeStore implements NodeStore {
     this.leases = new NodeLeases(new CassandraLeaseTable(connection), settings, directory.path());
   }
 
-  /**
-   * Connects and validates the schema and settings; throws CassandraException if they are unusable.
-   */
+  /** Connects to Cassandra, and validates its schema and settings. */
   static NodeStore connect(Settings settings, DataDirectory directory) throws CassandraException {
     CassandraContact contact = contact(settings.cassandra());
     CassandraConnection connection =
@@ -95,7 +93,6 @@ final class CassandraNodeStore implements NodeStore {
     }
   }
 
-  /** Converts the settings to the form that the {@code persistence} module expects. */
   static CassandraContact contact(CassandraSettings settings) {
     return new CassandraContact(
         settings.cassandra().stream().map(Endpoint::toString).toList(),

@@ -8,7 +8,6 @@ import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.RemovalResult;
 import io.herald.config.Endpoint;
-import io.herald.http.NodeStatus;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HttpError;
@@ -42,7 +41,6 @@ import org.slf4j.LoggerFactory;
 final class ClusterAdmin {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterAdmin.class);
 
-  /** How often to check for outages and to refresh the topic list of each unavailable group. */
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
   private final ClusterView view;
@@ -82,7 +80,6 @@ final class ClusterAdmin {
     }
   }
 
-  /** See {@link Replicas#restartReason}. */
   Optional<String> restartReason() {
     return replicas.flatMap(Replicas::restartReason);
   }
@@ -109,7 +106,6 @@ final class ClusterAdmin {
     }
   }
 
-  /** See {@link NodeStatus#cluster}. */
   ClusterResponse describe() {
     List<MemberResponse> all = view.members().stream().map(ClusterAdmin::response).toList();
     String first =
@@ -161,7 +157,7 @@ final class ClusterAdmin {
     return new MemberResponse(
         profile.name(),
         node.endpoint(),
-        node.hasLeft() ? "away" : isLost ? "lost" : node.isReachable() ? "up" : "unreachable",
+        status(node),
         isLost ? List.of() : List.of("broker"),
         !isLost && node.isReachable(),
         isLost ? "" : node.version(),
@@ -174,7 +170,15 @@ final class ClusterAdmin {
         profile.replicas());
   }
 
-  /** See {@link NodeStatus#remove}. */
+  private static String status(ClusterView.Member node) {
+    if (node.hasLeft()) {
+      return "away";
+    } else if (node.isLost()) {
+      return "lost";
+    }
+    return node.isReachable() ? "up" : "unreachable";
+  }
+
   CompletionStage<RemovalProgress> remove(String node) {
     if (replicas.isEmpty()) {
       return forget(node);
@@ -182,18 +186,16 @@ final class ClusterAdmin {
     return replicas.get().remove(addressOf(node)).thenApply(ClusterAdmin::progress);
   }
 
-  /** See {@link NodeStatus#removal}. */
   CompletionStage<RemovalProgress> removal(String disk) {
     RaftMember member;
     try {
       member = RaftMember.parse(disk);
     } catch (IllegalArgumentException | IndexOutOfBoundsException malformed) {
-      throw HttpError.invalid("disk: must be the value that POST /cluster/remove has returned");
+      throw HttpError.invalid("disk: must be the value returned by POST /cluster/remove");
     }
     return ifReplicated(store -> store.removal(member).thenApply(ClusterAdmin::progress));
   }
 
-  /** See {@link NodeStatus#cancelRemoval}. */
   CompletionStage<Done> cancelRemoval(String node) {
     return ifReplicated(
         store -> store.cancelRemoval(addressOf(node)).thenApply(disk -> Done.getInstance()));
@@ -233,7 +235,6 @@ final class ClusterAdmin {
             });
   }
 
-  /** See {@link NodeStatus#recover}. */
   CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun) {
     if (replicas.isEmpty()) {
       return CompletableFuture.failedFuture(

@@ -52,12 +52,14 @@ final class ClusterKeys {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterKeys.class);
   private static final Duration QUIET = Duration.ofSeconds(30);
 
-  /** The certificate subject names used with and without a cluster secret. */
+  /** The subject name in a node's certificate: SECRET with a cluster secret, and OPEN without. */
   private static final String SECRET = "Herald --cluster-secret";
 
   private static final String OPEN = "Herald --cluster-open";
 
-  /** A node's certificate and its trusted CAs; without CAs, it trusts only its own key. */
+  /**
+   * This node's identity and trusted CAs. If there are no CAs, a peer must have this node's key.
+   */
   private record Keys(Identity own, Optional<X509TrustManager> authorities) {}
 
   private final String kind;
@@ -71,10 +73,7 @@ final class ClusterKeys {
     this.newest = newest;
   }
 
-  /**
-   * Loads the configured keys; throws IllegalStateException with a one-line message if a file is
-   * unusable.
-   */
+  /** Loads the configured keys; throws IllegalStateException if a file is unusable. */
   static ClusterKeys of(ClusterSettings settings) {
     return of(settings, CertificateFiles.CHECK_INTERVAL);
   }
@@ -133,7 +132,6 @@ final class ClusterKeys {
     rejections = ofNode;
   }
 
-  /** Counts an incoming connection that was rejected. */
   void countRejection() {
     if (rejections != null) {
       rejections.count(Port.CLUSTER, Reason.TLS_HANDSHAKE);
@@ -189,8 +187,8 @@ final class ClusterKeys {
   }
 
   /**
-   * Explains, for the log, why the peer's certificate was rejected. The subject name, which the
-   * peer could forge, only selects which settings mismatch is reported.
+   * Explains, for the log, why the peer's certificate was rejected. The peer could forge its
+   * subject name, so that name affects only the wording.
    */
   private String difference(X509Certificate theirs) {
     String name = theirs.getSubjectX500Principal().getName().replaceFirst("^CN=", "");
@@ -258,19 +256,16 @@ final class ClusterKeys {
 
     @Override
     public String[] getClientAliases(String type, Principal[] issuers) {
-      return null; // handshakes use the chosen alias
+      return null; // a handshake calls only the choose...Alias methods
     }
 
     @Override
     public String[] getServerAliases(String type, Principal[] issuers) {
-      return null; // handshakes use the chosen alias
+      return null;
     }
   }
 
-  /**
-   * Verifies peers against the current keys. It advertises no CAs, because they can change after
-   * startup.
-   */
+  /** Verifies peers against the current keys. It advertises no CAs, because they can change. */
   private final class CurrentTrustManager extends X509ExtendedTrustManager {
     @Override
     public void checkClientTrusted(X509Certificate[] chain, String type)

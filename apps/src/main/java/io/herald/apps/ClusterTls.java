@@ -57,14 +57,14 @@ import org.slf4j.LoggerFactory;
 import scala.Option;
 
 /**
- * TLS for Artery, using {@link ClusterKeys}.
+ * TLS for Artery, which is Akka's transport between nodes, using {@link ClusterKeys}.
  *
- * <p>The connecting node sends the target host name (SNI), and any other node rejects the
- * handshake. With stale DNS, Artery would otherwise stay connected to the wrong node, which drops
- * its messages. After a rejection, Artery resolves the name again.
+ * <p>The connecting node sends the target host name (SNI). A node with a different name rejects the
+ * handshake, and Artery then resolves the name again. With a stale DNS entry, Artery would
+ * otherwise stay connected to the wrong node, and that node would drop all messages.
  *
- * <p>The node's gossip system has a separate instance, with the same keys. Its connections arrive
- * at the same port, and the node's instance hands them to a {@link GossipRelay}.
+ * <p>Gossip runs in a second actor system, with a second instance of this class. Gossip connections
+ * arrive at the same port, and are passed to a {@link GossipRelay}.
  */
 final class ClusterTls extends Setup implements SSLEngineProvider {
   private static final Logger LOG = LoggerFactory.getLogger(ClusterTls.class);
@@ -76,10 +76,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
    */
   private static final String[] PROTOCOLS = {"TLSv1.2"};
 
-  /**
-   * The handshake timeout. A handshake normally takes milliseconds, but can take much longer right
-   * after startup on a busy machine.
-   */
+  /** The handshake timeout. It is long because handshakes are slow while a busy machine starts. */
   private static final Duration HANDSHAKE_LIMIT = Duration.ofMinutes(1);
 
   /** The handshake timeout while many handshakes are pending. */
@@ -89,25 +86,19 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-  /**
-   * An established connection is aborted if the peer is unreachable for this many checks in a row.
-   */
+  /** A connection is aborted once its peer has been unreachable for this many checks in a row. */
   private static final int FAILED_CHECKS_MAX = 4;
 
   /**
-   * The maximum timeout of an outgoing handshake, in multiples of {@code CHECK_INTERVAL}. The
-   * timeout grows with every failed connection attempt, so without a cap, reconnecting after a long
-   * outage could be slow.
+   * Caps the timeout of an outgoing handshake, in multiples of {@code CHECK_INTERVAL}. The timeout
+   * grows with every failed attempt, which would slow down reconnecting after a long outage.
    */
   private static final int HANDSHAKE_CHECKS_MAX = 10;
 
   /** The memory that Akka allocates for a connection as soon as it is open. */
   private static final int CONNECTION_BYTES = 256 << 10;
 
-  /**
-   * The fraction of the heap (1/16) available to connections that have not completed their
-   * handshake.
-   */
+  /** Connections that have not completed their handshake may use 1/16 of the heap. */
   private static final int HEAP_SHARE = 16;
 
   private final ClusterKeys keys;
@@ -120,7 +111,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
 
   // The next three fields are guarded by this object's lock.
   private final Map<ActorRef, Outgoing> outgoing = new WeakHashMap<>();
-  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // since last handshake
+  private final Map<Endpoint, Integer> attempts = new HashMap<>(); // since the last success
   private CompletionStage<?> transportEnd; // null before the first outgoing connection
 
   private volatile akka.actor.ActorSystem gossip; // the latest gossip system, or null
@@ -192,7 +183,6 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     Optional.ofNullable(gossip).flatMap(ClusterTls::of).ifPresent(tls -> tls.abortStale(reachable));
   }
 
-  /** A connection to another node. */
   private static final class Outgoing {
     private final Endpoint node;
 
@@ -401,10 +391,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     return engine;
   }
 
-  /**
-   * Whether a cipher suite provides forward secrecy and authenticated encryption. Every Java 17
-   * runtime has such suites.
-   */
+  /** Whether a cipher suite provides forward secrecy and authenticated encryption. */
   private static boolean isStrong(String cipherSuite) {
     return (cipherSuite.contains("_GCM_") || cipherSuite.contains("_CHACHA20_"))
         && (cipherSuite.startsWith("TLS_AES_")
@@ -473,9 +460,7 @@ final class ClusterTls extends Setup implements SSLEngineProvider {
     private final AtomicBoolean isOver = new AtomicBoolean();
     private int records; // TLS records received during the handshake
 
-    /**
-     * Wraps an engine. {@code ended} is called once, with the exception if the handshake failed.
-     */
+    /** Calls {@code ended} once when the handshake ends, with the exception if it failed. */
     ReportingSslEngine(SSLEngine engine, Consumer<Optional<SSLException>> ended) {
       this.engine = engine;
       this.ended = ended;

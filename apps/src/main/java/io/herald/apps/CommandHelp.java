@@ -28,7 +28,6 @@ final class CommandHelp {
 
   private CommandHelp() {}
 
-  /** Lays out the help of {@code herald} and of all its subcommands. */
   static void addTo(CommandLine herald) {
     List<String> examples = examples();
     herald.getSubcommands().values().forEach(command -> addTo(command, examples));

@@ -18,7 +18,6 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald completion}: prints a shell completion script. */
 @Command(
     name = "completion",
     description = "Print a shell completion script.",
@@ -149,7 +148,7 @@ final class CompletionCommand implements Runnable {
     return words.isEmpty() ? " -x" : " -x -a '" + String.join(" ", words) + "'";
   }
 
-  /** The first sentence of a description, without the trailing default. */
+  /** The fish option {@code -d}, with the first sentence of a description. */
   private static String explained(String... description) {
     String first = description.length == 0 ? "" : description[0];
     String sentence = first.replaceFirst("(?s)(\\.( [A-Z].*)?$| *[(\\[][^)\\]]*$|; .*)", "");

@@ -14,13 +14,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald config show}: every setting with its value and source. */
 @Command(name = "config", description = "Show the settings that a node would start with.")
 final class ConfigCommand extends CommandGroup {
   @Command(
       name = "show",
       description =
-          "Print every setting with its value and source. Accepts the same flags as" + " start.")
+          "Print every setting with its value and source. Accepts the same flags as start.")
   static final class Show implements Callable<Integer> {
     private final PrintStream out;
     private final PrintStream err;

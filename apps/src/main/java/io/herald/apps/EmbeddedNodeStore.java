@@ -75,8 +75,8 @@ final class EmbeddedNodeStore implements NodeStore {
       Optional<Replicas> replicas) {
     Path directory = store.dataDirectory().path();
     long restoredMillis = RestoreMark.millis(directory);
-    // With replication, check whether this data directory is a copy even if no archive is
-    // configured yet: a copy has the original cluster's ID, which identifies the archive's owner.
+    // With replication, detect a copied data directory even if no archive is configured.
+    // A copy has the original cluster's ID, so it could later modify that cluster's archive.
     Optional<SegmentArchive> archive =
         replicas.isPresent()
             ? ObjectArchive.open(
@@ -120,10 +120,7 @@ final class EmbeddedNodeStore implements NodeStore {
         List.of(new LocalBackupPart(store, LocalBackupPart.ofTopics(topics), () -> {})));
   }
 
-  /**
-   * Checks that the topics exist. Otherwise, a misspelled topic name would produce a backup that
-   * only looks complete.
-   */
+  /** Rejects unknown topics, so that a typo does not silently leave a topic out of a backup. */
   static void checkExist(Set<String> topics, EmbeddedStore store) {
     List<String> ids = topics.stream().map("topic|"::concat).toList();
     if (!ids.isEmpty() && !Set.copyOf(store.persistenceIds().join()).containsAll(ids)) {

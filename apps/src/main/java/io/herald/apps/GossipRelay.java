@@ -26,7 +26,6 @@ import javax.net.ssl.SSLEngine;
  * </pre>
  */
 final class GossipRelay {
-  /** The ALPN name that marks a connection as gossip. */
   static final String PROTOCOL = "herald-gossip";
 
   /** The maximum number of queued TLS records, each of up to 16 KiB. */
@@ -34,7 +33,7 @@ final class GossipRelay {
 
   private final BoundedSourceQueue<ByteString> records;
 
-  /** Connects to the gossip system; {@code incoming} is the actor of the relayed connection. */
+  /** Connects to the gossip system; {@code incoming} is the actor of the accepted connection. */
   GossipRelay(ActorRef incoming, ActorSystem gossip, Supplier<SSLEngine> clientEngines) {
     Address bound = BoundAddressesExtension.get(gossip).boundAddresses().head()._2().head();
     var target =
@@ -54,7 +53,7 @@ final class GossipRelay {
                 Runnable::run);
   }
 
-  /** Copies and sends a record. If the result is false, the caller must close its connection. */
+  /** Forwards decrypted data. If the result is false, the caller must close its connection. */
   boolean offer(ByteBuffer plaintext) {
     return records.offer(ByteString.fromByteBuffer(plaintext)).isEnqueued();
   }

@@ -11,10 +11,7 @@ import java.util.Optional;
 final class HeapSize {
   private static final long MEBIBYTE = 1 << 20;
 
-  /**
-   * Non-heap memory: 150 MiB measured under load, plus headroom for connections. On small machines,
-   * the launcher reduces this overhead and uses at most half of the memory for the heap.
-   */
+  /** The memory that a node needs besides its heap: 150 MiB measured under load, plus headroom. */
   private static final long NON_HEAP = 200 * MEBIBYTE;
 
   /** Non-heap memory with the replicated store, which also runs Raft. */
@@ -24,21 +21,18 @@ final class HeapSize {
 
   private HeapSize() {}
 
-  /** The warning for this process; empty if all is well. */
   static Optional<String> warning(boolean isReplicated) {
     return ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system
         ? warning(Runtime.getRuntime().maxMemory(), system.getTotalMemorySize(), isReplicated)
         : Optional.empty();
   }
 
-  /** The warning for the given heap size and process memory limit. */
   static Optional<String> warning(long heapBytes, long memoryBytes, boolean isReplicated) {
     if (isReplicated && memoryBytes > 0 && memoryBytes < MEMORY_REPLICATED_MIN) {
       return Optional.of(
-          ("this node has %d MiB of memory, but the replicated store needs at least %d" + " MiB")
-                  .formatted(memoryBytes / MEBIBYTE, MEMORY_REPLICATED_MIN / MEBIBYTE)
-              + "; give it more, or the kernel will kill it under load or while it catches"
-              + " up");
+          ("this node has %d MiB of memory, but the replicated store needs at least %d MiB;"
+                  + " give it more, or the kernel will kill it under load or while it catches up")
+              .formatted(memoryBytes / MEBIBYTE, MEMORY_REPLICATED_MIN / MEBIBYTE));
     }
     long fittingBytes =
         isReplicated
@@ -48,11 +42,8 @@ final class HeapSize {
       return Optional.empty();
     }
     return Optional.of(
-        ("the heap of %d MiB does not fit in %d MiB of memory, so the kernel will"
-                    + " kill the node")
-                .formatted(heapBytes / MEBIBYTE, memoryBytes / MEBIBYTE)
-            + " when the heap fills up; set HERALD_HEAP="
-            + fittingBytes / MEBIBYTE
-            + "m, or give the node more memory");
+        ("the heap of %d MiB does not fit in %d MiB of memory, so the kernel will kill the node"
+                + " when the heap fills up; set HERALD_HEAP=%dm, or give the node more memory")
+            .formatted(heapBytes / MEBIBYTE, memoryBytes / MEBIBYTE, fittingBytes / MEBIBYTE));
   }
 }

@@ -167,7 +167,7 @@ final class HeraldCommand implements Runnable {
       return FAILED;
     }
     Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
-    if (Tools.isCalledBy(arguments)) { // load only this tool, to start quickly
+    if (Tools.isCalledBy(arguments)) { // load only the requested tool, to start quickly
       CommandLine tool = withHelp(tools.named(arguments[0]));
       CommandLine herald = new CommandLine(new HeraldCommand(out)).addSubcommand(tool);
       return run(herald, out, err, Tools.spelledOut(tool, arguments));
@@ -187,7 +187,7 @@ final class HeraldCommand implements Runnable {
     return program(List.of(arguments)).isPresent();
   }
 
-  /** The server to run, if the arguments name one or consist of {@code start} and flags. */
+  /** Which server these arguments run; empty for other commands and for {@code start --help}. */
   private static Optional<Program> program(List<String> words) {
     if (words.isEmpty()) {
       return Optional.empty();
@@ -207,13 +207,13 @@ final class HeraldCommand implements Runnable {
     out.println(
         switch (program) {
           case NSQLOOKUPD ->
-              "Run only the lookup service, which nsqd instances register with. It stores"
-                  + "\nno messages.";
+              "Run only the lookup service, which nsqd instances register with."
+                  + " It stores\nno messages.";
           case NSQADMIN -> "Run only the web console, for remote nsqd instances and Herald nodes.";
           default ->
-              "Start a node; herald start --help-all lists all settings. With"
-                  + "\n--lookupd-tcp-address, the node runs without its built-in lookup service"
-                  + " and\nconsole.";
+              "Start a node; herald start --help-all lists all settings. With\n"
+                  + "--lookupd-tcp-address, the node runs without"
+                  + " its built-in lookup service and\nconsole.";
         });
     out.println();
     program.help().forEach(out::println);
@@ -225,15 +225,15 @@ final class HeraldCommand implements Runnable {
     configured(herald);
     herald.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     herald.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
-    herald.setParameterExceptionHandler((wrong, given) -> reject(err, misuse(wrong)));
+    herald.setParameterExceptionHandler((wrong, given) -> printError(err, misuse(wrong)));
     herald.setExecutionExceptionHandler(
         (failure, command, result) -> {
           if (failure instanceof SettingException) {
-            return reject(err, failure.getMessage());
+            return printError(err, failure.getMessage());
           }
-          if (failure instanceof NodeException rejection) {
-            reject(err, rejection.getMessage());
-            return rejection.exitCode();
+          if (failure instanceof NodeException failed) {
+            printError(err, failed.getMessage());
+            return failed.exitCode();
           }
           failure.printStackTrace(err); // picocli would print the message unescaped
           return FAILED;
@@ -258,22 +258,39 @@ final class HeraldCommand implements Runnable {
     try {
       return start.run(program, flags);
     } catch (SettingException rejected) {
-      return reject(err, rejected.getMessage());
+      return printError(err, rejected.getMessage());
     } catch (InterruptedException | RuntimeException failure) {
       failure.printStackTrace(err);
       return FAILED;
     }
   }
 
-  /**
-   * Declares all subcommands. {@code words} is the command line, which determines the nested
-   * subcommands to load and whether the help lists all settings.
-   */
+  /** Declares all subcommands; {@code words} is the command line. */
   private static Subcommands commands(
       RunningNode.Starter starter, PrintStream out, PrintStream err, List<String> words) {
-    Confirmation confirmation = Confirmation.atConsole();
-    boolean isFullHelp = words.contains(FULL_HELP);
     Subcommands commands = new Subcommands();
+    addServerCommands(commands, starter, out, err, words);
+    addTopicCommands(commands, out, err, words);
+    addDataCommands(commands, out, err, words);
+    commands.add("token", TokenCommand.class, () -> helpful(new TokenCommand(out, err)));
+    commands.add("version", Version.class, () -> helpful(new Version(out)));
+    Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
+    Tools.names().forEach(name -> commands.addHidden(name, () -> withHelp(tools.named(name))));
+    commands.add("pubsub", Tools.PUBSUB, () -> withHelp(tools.named("pubsub")));
+    commands.add(
+        "completion",
+        CompletionCommand.class,
+        () -> helpful(new CompletionCommand(out, () -> complete(out))));
+    return commands;
+  }
+
+  private static void addServerCommands(
+      Subcommands commands,
+      RunningNode.Starter starter,
+      PrintStream out,
+      PrintStream err,
+      List<String> words) {
+    boolean isFullHelp = words.contains(FULL_HELP);
     commands.add(
         "start",
         StartCommand.class,
@@ -296,6 +313,11 @@ final class HeraldCommand implements Runnable {
                 .addSubcommand(
                     helpful(new LocalClusterCommand(out, err))
                         .setUnmatchedOptionsArePositionalParams(true)));
+  }
+
+  private static void addTopicCommands(
+      Subcommands commands, PrintStream out, PrintStream err, List<String> words) {
+    Confirmation confirmation = Confirmation.atConsole();
     commands.add(
         "topic",
         TopicCommand.class,
@@ -317,6 +339,11 @@ final class HeraldCommand implements Runnable {
     commands.add("trace", TraceCommand.class, () -> remoteCommand(new TraceCommand(out)));
     commands.add("redrive", RedriveCommand.class, () -> remoteCommand(new RedriveCommand(out)));
     commands.add("search", SearchCommand.class, () -> remoteCommand(new SearchCommand(out)));
+  }
+
+  private static void addDataCommands(
+      Subcommands commands, PrintStream out, PrintStream err, List<String> words) {
+    boolean isFullHelp = words.contains(FULL_HELP);
     commands.add("verify", VerifyCommand.class, () -> helpful(new VerifyCommand(out, err)));
     commands.add("backup", BackupCommand.class, () -> remoteCommand(new BackupCommand(out, err)));
     commands.add(
@@ -338,16 +365,6 @@ final class HeraldCommand implements Runnable {
                 .addSubcommand(settings("schema show", isFullHelp, new SchemaCommand.Show(out))));
     commands.add(
         "cassandra", CassandraCommand.class, () -> helpful(new CassandraCommand(out, err)));
-    commands.add("token", TokenCommand.class, () -> helpful(new TokenCommand(out, err)));
-    commands.add("version", Version.class, () -> helpful(new Version(out)));
-    Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
-    Tools.names().forEach(name -> commands.addHidden(name, () -> withHelp(tools.named(name))));
-    commands.add("pubsub", Tools.PUBSUB, () -> withHelp(tools.named("pubsub")));
-    commands.add(
-        "completion",
-        CompletionCommand.class,
-        () -> helpful(new CompletionCommand(out, () -> complete(out))));
-    return commands;
   }
 
   /**
@@ -409,7 +426,7 @@ final class HeraldCommand implements Runnable {
     return line;
   }
 
-  /** A command whose flags are settings, which picocli passes through. */
+  /** Creates a command that accepts node settings as flags, which picocli leaves unparsed. */
   private static CommandLine settings(String words, boolean isFullHelp, Object command) {
     CommandLine line = helpful(command).setUnmatchedOptionsArePositionalParams(true);
     line.getCommandSpec()
@@ -431,7 +448,6 @@ final class HeraldCommand implements Runnable {
     return line;
   }
 
-  /** The help text that explains how to pass settings. It is built only when the help is shown. */
   private static String[] settingsExplained(boolean isFullHelp) {
     return new String[] {
       "",
@@ -471,10 +487,8 @@ final class HeraldCommand implements Runnable {
     String given = String.join(" ", unmatched.getUnmatched());
     String first = unmatched.getUnmatched().get(0);
     boolean hasCommands = !command.getSubcommands().isEmpty();
-    String what =
-        hasCommands
-            ? "unknown command or option"
-            : first.startsWith("-") ? "unknown option" : "unexpected argument";
+    String extra = first.startsWith("-") ? "unknown option" : "unexpected argument";
+    String what = hasCommands ? "unknown command or option" : extra;
     String option =
         first.replaceFirst("^-*", "--").replaceFirst("=.*", ""); // accept Go-style single dashes
     Set<String> options = command.getCommandSpec().optionsMap().keySet();
@@ -492,7 +506,7 @@ final class HeraldCommand implements Runnable {
     return what + " '" + given + "': " + hint;
   }
 
-  private static int reject(PrintStream err, String problem) {
+  private static int printError(PrintStream err, String problem) {
     err.println("herald: " + Printable.of(problem));
     return USAGE_ERROR;
   }

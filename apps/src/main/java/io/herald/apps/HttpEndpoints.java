@@ -62,7 +62,6 @@ final class HttpEndpoints {
   private HttpListener console;
   private String withoutConsole = "";
 
-  /** Prepares authentication; {@link #bind} opens the ports. */
   HttpEndpoints(
       ActorSystem<?> system,
       Settings settings,
@@ -88,10 +87,7 @@ final class HttpEndpoints {
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
     NsqdRoutes own =
         new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
-    boolean isReadPlainly =
-        HttpPort.LOOKUP.requirements(settings).scheme() == Scheme.HTTPS_TO_CHANGE;
-    HttpGate lookupGate =
-        isReadPlainly ? gate.needingTlsToChange(() -> lookup().orElseGet(this::httpsPort)) : gate;
+    HttpGate lookupGate = lookupGate();
     Lazy<RouteTable> nsqlookupd =
         new Lazy<>(() -> new LookupRoutes(runtime, lookupGate, registry, status).withTopics(nsqd));
     Lazy<ConsoleSite> site =
@@ -123,6 +119,12 @@ final class HttpEndpoints {
       lookup = open(server, HttpPort.LOOKUP, lookupAddress.get(), lookups);
     }
     openConsole(server, request -> site.get().handle(request));
+  }
+
+  private HttpGate lookupGate() {
+    return HttpPort.LOOKUP.requirements(settings).scheme() == Scheme.HTTPS_TO_CHANGE
+        ? gate.needingTlsToChange(() -> lookup().orElseGet(this::httpsPort))
+        : gate;
   }
 
   /**
@@ -186,10 +188,7 @@ final class HttpEndpoints {
     }
   }
 
-  /**
-   * Loads the TLS configuration for outgoing requests. Its file was already read at startup, so
-   * this fails only if the file has changed since.
-   */
+  /** Loads the TLS configuration for outgoing requests; startup has already validated its file. */
   private ClientTls clientTls() {
     try {
       return ClientTls.of(settings.tls());
@@ -228,7 +227,6 @@ final class HttpEndpoints {
     }
   }
 
-  /** Stops nsqlookupd's API and the console. */
   void stopLookup() throws Exception {
     if (console != null) {
       Node.await("stopping the console", console.stop(Duration.ZERO));

@@ -91,7 +91,7 @@ record Listeners(Settings settings, RunningNode node) {
         .collect(joining(", "));
   }
 
-  /** The credential that {@code --auth} requires on every client port. */
+  /** The credential that {@code --auth} requires on every client port; empty if none is needed. */
   private Optional<String> fromFile() {
     String servers = settings.auth().hasServers() ? " or auth server" : "";
     return switch (settings.auth().auth()) {

@@ -49,7 +49,6 @@ final class LocalCluster {
   private boolean wasReady;
   private String leaders = "";
 
-  /** Creates the supervisor; a node's number is appended to {@code restartCommand} when printed. */
   LocalCluster(
       List<LocalClusterNode> nodes,
       String secret,
@@ -182,7 +181,7 @@ final class LocalCluster {
     }
     String now =
         leaderByGroup.entrySet().stream()
-            .filter(each -> each.getKey() != KeySpace.METADATA) // has no topics
+            .filter(each -> each.getKey() != KeySpace.METADATA) // the metadata group has no topics
             .map(each -> "group " + each.getKey() + " on " + each.getValue())
             .collect(joining(", "));
     boolean isComplete = responding > nodes.size() / 2 && leaderByGroup.size() == groups.size();

@@ -140,8 +140,9 @@ final class LocalClusterCommand implements Callable<Integer> {
   }
 
   /**
-   * Claims the directory by writing the offset file. That file is always written first, so if other
-   * files exist without it, they are not Herald's and must not be overwritten.
+   * Writes the {@code port-offset} file, which marks the directory as belonging to a local cluster.
+   * Herald writes this file before any other. If it is missing, existing files therefore belong to
+   * another program and must not be overwritten.
    */
   private void claim(List<LocalClusterNode> nodes, int offset) throws IOException {
     String stored = storedOffset();
@@ -271,7 +272,7 @@ final class LocalClusterCommand implements Callable<Integer> {
         + " --restart=";
   }
 
-  /** The launcher as the user typed it, undoing the shell's expansion of a name found in PATH. */
+  /** The command that starts Herald: {@code herald} if it is in PATH, or else the script's path. */
   private static String launcher() {
     String script = System.getProperty("herald.launcher", "herald");
     boolean isInPath =

@@ -43,7 +43,7 @@ final class LocalClusterNode {
   private Process process;
 
   /**
-   * Describes node {@code number}, counted from 1; {@code more} are the user's flags for all nodes.
+   * Builds a node's settings. Numbers start at 1. {@code more} contains the user's extra flags.
    *
    * @throws io.herald.config.SettingException if a flag is invalid
    */
@@ -106,14 +106,11 @@ final class LocalClusterNode {
     return directory.resolve(name() + ".pid");
   }
 
-  /**
-   * The file that requests a restart of the node. The supervisor deletes it once it has seen it.
-   */
+  /** Creating this file requests a restart of the node. The supervisor then deletes it. */
   Path restartFile() {
     return directory.resolve(name() + ".restart");
   }
 
-  /** The most recently started process. */
   Process process() {
     return process;
   }
@@ -147,9 +144,7 @@ final class LocalClusterNode {
     return get("/ready").isPresent();
   }
 
-  /**
-   * The replicas as the node itself reports them; empty if it does not respond or needs a token.
-   */
+  /** The Raft replicas that the node reports; empty if it does not respond or needs a token. */
   List<ReplicaSummary> replicas() throws IOException {
     boolean needsToken = settings.auth().auth() != AuthSettings.Auth.NONE;
     Optional<byte[]> json = needsToken ? Optional.empty() : get("/cluster");

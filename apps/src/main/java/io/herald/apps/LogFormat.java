@@ -34,10 +34,9 @@ import org.slf4j.LoggerFactory;
  * it.
  */
 public final class LogFormat extends ContextAwareBase implements Configurator {
-  /** The system property for the log line prefix, whose value may change at any time. */
+  /** The system property with the prefix of log lines. It is read for every line. */
   static final String PREFIX = "HERALD_LOG_PREFIX";
 
-  /** The system property that names a custom Logback configuration file. */
   static final String OTHER = "logback.configurationFile";
 
   private static final Map<String, Level> LEVELS =
@@ -63,7 +62,7 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
           Map.entry(
               "com.datastax.oss.driver.internal.core.util.concurrent.UncaughtExceptions",
               Level.ERROR),
-          // The Kafka client warns on every attempt; the pipe reports failed writes itself.
+          // The Kafka client warns on every retry. The pipe command logs failures itself.
           Map.entry("org.apache.kafka", Level.ERROR),
           // At debug level, the S3 client logs its requests with their credentials.
           Map.entry("software.amazon", Level.WARN),
@@ -112,9 +111,8 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
    */
   static final class Line extends LayoutBase<ILoggingEvent> {
     private static final String OURS = "io.herald.";
-    private static final String LOOPS = "io.herald.broker.loop."; // in every event loop stack trace
-    private static final String WATCHDOG =
-        LOOPS + "LoopWatchdog"; // logs the stack of arbitrary code
+    private static final String LOOPS = "io.herald.broker.loop."; // ignored: in almost every trace
+    private static final String WATCHDOG = LOOPS + "LoopWatchdog"; // always log its stack traces
 
     @Override
     public String doLayout(ILoggingEvent event) {
@@ -208,10 +206,13 @@ public final class LogFormat extends ContextAwareBase implements Configurator {
 
     /** Prefixes each line with its sd-daemon(3) priority: 3 error, 4 warning, 6 info, 7 debug. */
     static String prioritized(String lines, Level level) {
-      int priority = 7;
-      if (level.isGreaterOrEqual(Level.INFO)) {
-        priority = level.isGreaterOrEqual(Level.ERROR) ? 3 : level == Level.WARN ? 4 : 6;
-      }
+      int priority =
+          switch (level.toInt()) {
+            case Level.ERROR_INT -> 3;
+            case Level.WARN_INT -> 4;
+            case Level.INFO_INT -> 6;
+            default -> 7;
+          };
       return LINE.matcher(lines).replaceAll("<" + priority + ">");
     }
   }

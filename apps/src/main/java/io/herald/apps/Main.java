@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.Optional;
 import org.slf4j.LoggerFactory;
 
-/** The {@code herald} program. */
 public final class Main {
   /** Starts a real node; tests replace it. */
   static final RunningNode.Starter NODE = Node::start;
@@ -54,8 +53,8 @@ public final class Main {
     // headers and keeps any number of idle connections.
     preset("jdk.http.maxHeaderSize", "16384");
     preset("jdk.httpclient.connectionPoolSize", "256");
-    // Close idle connections early: a NAT gateway or load balancer may drop them
-    // silently, and some servers close them after five seconds.
+    // Close idle connections after four seconds. Some servers close them after five, and a NAT
+    // gateway or load balancer may drop them silently.
     preset("jdk.httpclient.keepalive.timeout", "4");
     // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.
     // Disabling the extension skips that check, and a node has only one certificate anyway.
@@ -86,7 +85,7 @@ public final class Main {
         .findFirst();
   }
 
-  /** Lets {@code pgrep -x nsqd} find the process. The launcher sets argv[0], for {@code pidof}. */
+  /** Renames the process, so that {@code pgrep -x nsqd} finds it. */
   private static void nameProcess(String[] arguments) {
     if (arguments.length > 0 && arguments[0].contains("nsq")) {
       try {

@@ -6,18 +6,14 @@ import java.io.IOException;
 import java.nio.file.InvalidPathException;
 
 /**
- * Points zstd and Snappy to the native libraries that the build has unpacked. The launcher puts
- * their directory first in {@code java.library.path}, which Netty and LZ4 search by themselves.
- * Otherwise, each library would first be copied to /tmp, which may be full, read-only or mounted
- * noexec.
+ * Points zstd and Snappy to the native libraries that the build has unpacked. Otherwise, they would
+ * copy their libraries to /tmp, which may be full, read-only or mounted noexec. Netty and LZ4 need
+ * no such help: they search {@code java.library.path}, which the launcher sets.
  */
 final class NativeLibraries {
   private NativeLibraries() {}
 
-  /**
-   * Sets the library paths on Linux. On other platforms, or without the launcher, the libraries
-   * fall back to the temporary directory.
-   */
+  /** Sets the library paths, if this is Linux and the unpacked libraries exist. */
   static void locate() {
     if (!System.getProperty("os.name").equals("Linux")) {
       return;

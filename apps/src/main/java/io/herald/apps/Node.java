@@ -33,6 +33,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.text.GoDuration;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
@@ -89,15 +90,12 @@ final class Node {
   static final Duration START_DEADLINE = Duration.ofMinutes(10);
   private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
-  /**
-   * How long a cold start of the cluster waits for stored topics to appear in the lookup registry.
-   */
+  /** How long startup waits for the first stored topic to appear in the lookup registry. */
   private static final Duration LISTED_WITHIN = Duration.ofSeconds(20);
 
   /**
-   * How long startup waits for the next stored topic to appear in the lookup registry, once some
-   * have appeared. The wait is short because a topic may never appear: it may have been deleted
-   * from the registry through a lookup port, but not from the store.
+   * How long startup waits for each further topic to appear in the lookup registry. The wait is
+   * short because a topic that was deleted only from the registry never appears.
    */
   private static final Duration NEXT_LISTED_WITHIN = Duration.ofSeconds(4);
 
@@ -119,7 +117,7 @@ final class Node {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
   /** The fraction of the drain timeout (1/3) allowed for handing off partitions. */
-  private static final int HAND_OVER_DIVISOR = 3;
+  private static final int HAND_OFF_DIVISOR = 3;
 
   /**
    * The fraction (1/4) of the remaining drain timeout that is not spent waiting for clients, so
@@ -127,42 +125,41 @@ final class Node {
    */
   private static final int STORE_DIVISOR = 4;
 
-  /** Shutdown time allowed beyond the drain timeout; nsqd users expect 10 s in total. */
+  /** Extra shutdown time after the drain timeout. Users of nsqd expect a stop within 10 s. */
   private static final Duration AFTER_DRAIN = Duration.ofSeconds(1);
 
-  /** The extra shutdown time in a cluster, where the store hands over its shards and leases. */
-  private static final Duration LEAVING = Duration.ofSeconds(12);
-
-  /** Warn if the limits allow fewer clients than this. */
+  /** Startup warns if the node's limits allow fewer client connections than this. */
   private static final int CONNECTIONS_EXPECTED = 1000;
 
   private final Settings settings;
-  private final NsqdImport nsqd;
-  private final DataDirectory directory;
   private final Authenticator authenticator;
+  private final Optional<ClusterKeys> keys;
   private final Optional<ServerTls> tls;
+  private final DataDirectory directory;
+  private final NsqdImport nsqd;
+  private final NodeStore store;
   private final EventLoops loops;
   private final ActorSystem<Void> system;
-  private final NodeStore store;
-  private final LocalBroker broker;
-  private final TopicSettingsSync settingsSync;
-  private final TcpListener tcp;
-  private final HttpEndpoints http;
-  private final Optional<LookupListener.Bound> lookupTcp;
-  private final Optional<StatsdPush> statsd;
-  private final Nsqlookupds lookupds;
   private final NodeShutdown shutdown;
-  private final LookupRegistry lookup;
-  private final Optional<NodeAgreement> agreement; // present only with a shared store
-  private final ClusterView cluster;
-  private final Backlog backlog;
+
+  // The following components are each created once, during startUp().
+  private HttpEndpoints http;
+  private LookupRegistry lookup;
+  private Optional<NodeAgreement> agreement; // present only with a shared store
+  private ClusterView cluster;
+  private Nsqlookupds lookupds;
+  private LocalBroker broker;
+  private TopicSettingsSync settingsSync;
+  private Backlog backlog;
+  private TcpListener tcp;
+  private Optional<LookupListener.Bound> lookupTcp;
+  private Optional<StatsdPush> statsd;
   private volatile boolean isReady;
 
-  private Node(LoadedSettings loaded, RunningNode.Serving serving, PortCheck ports)
-      throws Exception {
+  private Node(LoadedSettings loaded, PortCheck ports) throws Exception {
     settings = loaded.settings();
     authenticator = Authenticator.of(settings);
-    Optional<ClusterKeys> keys = clusterKeys(); // may fail, so load before taking locks or ports
+    keys = clusterKeys(); // may throw, so do this before taking locks or opening ports
     tls =
         settings.tls().isEnabled()
             ? Optional.of(ServerTls.start(settings.tls()))
@@ -170,9 +167,9 @@ final class Node {
     directory = DataDirectory.open(settings.node().dataPath());
     try {
       nsqd = NsqdImport.find(loaded, Path.of("").toAbsolutePath());
-    } catch (RuntimeException rejected) {
+    } catch (RuntimeException failure) {
       directory.close();
-      throw rejected;
+      throw failure;
     }
     NodeClock.resume(settings.node().clockFile(), LOG::warn);
     store = NodeStore.of(settings, directory, keys);
@@ -186,63 +183,28 @@ final class Node {
       throw taken;
     }
     shutdown = new NodeShutdown(system);
+  }
+
+  private void startUp(LoadedSettings loaded, RunningNode.Serving serving, PortCheck ports)
+      throws Exception {
     try {
       store.beforeJoining(system);
       CallerFileReloader.start(system, authenticator);
       http = new HttpEndpoints(system, settings, tls, authenticator);
-      lookup = LookupRegistry.start(system, settings);
-      boolean isShared = settings.store().store().isShared();
-      agreement = isShared ? Optional.of(newAgreement(loaded)) : Optional.empty();
-      SharedState shared = agreement.isPresent() ? agreement.get() : SharedState.NONE;
-      cluster =
-          ClusterView.join(system, settings, lookup, shared, ClusterTls.gossipSystems(system));
-      ClusterTls.reconnectUnless(system, cluster::reachable);
-      if (isShared) { // a node whose settings differ must neither join Raft nor lead a shard
-        awaitOthers("contacting the other nodes", cluster.checkSettings(), START_DEADLINE);
-        store.replication().ifPresent(Replicas::allowJoining);
-      }
-      var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
-      lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
-      broker = newBroker(lookup);
-      keys.ifPresent(each -> each.countIn(broker.stats().rejections()));
-      if (isShared) {
-        RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
-      }
-      broker.servingPeers(this::servingPeers);
-      cluster.exchange(broker.stats().traffic());
-      settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
-      settingsSync.serve(broker);
-      backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);
-      if (!isShared) { // recover before opening the ports, so that an open port means ready
+      joinCluster(loaded);
+      startBroker();
+      if (isShared()) {
+        awaitRegistry();
+        openPorts(loaded, ports);
+        recoverStore(); // may wait indefinitely for a quorum
+      } else { // recover first, so that an open port means that the node is ready
         recoverStore();
         runTopics();
-      }
-      awaitOthers(
-          "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
-      if (!isShared) {
+        awaitRegistry();
         importFromNsqd();
+        openPorts(loaded, ports);
       }
-      ports.close();
-      tcp = listenTcp();
-      http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
-      lookupTcp = listenLookupTcp();
-      AkkaStartupLog.restorePorts();
-      cluster.announce(this::profile); // lets other nodes see the catch-up progress
-      if (isShared) {
-        recoverStore(); // may wait indefinitely for other nodes; clients are told why
-      }
-      ProducerInfo self = self();
-      statsd = statsd(self);
-      shutdown.drainWith(this::drain);
-      serving.begins(shutdown::request, stopLimit());
-      List<TopicName> stored = List.of();
-      if (isShared) {
-        runTopics();
-        importFromNsqd();
-        stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
-        awaitListed(stored);
-      }
-      announce(self, stored.size());
+      serve(serving);
     } catch (Exception failure) {
       Optional<Throwable> cause = shutdown.cause(); // if shut down, report the root cause
       stop();
@@ -250,6 +212,66 @@ final class Node {
           ? new IllegalStateException(cause.get().getMessage(), cause.get())
           : failure;
     }
+  }
+
+  private void joinCluster(LoadedSettings loaded) throws Exception {
+    lookup = LookupRegistry.start(system, settings);
+    agreement = isShared() ? Optional.of(newAgreement(loaded)) : Optional.empty();
+    SharedState shared = agreement.isPresent() ? agreement.get() : SharedState.NONE;
+    cluster = ClusterView.join(system, settings, lookup, shared, ClusterTls.gossipSystems(system));
+    ClusterTls.reconnectUnless(system, cluster::reachable);
+    if (isShared()) { // a node whose settings differ must neither join Raft nor lead a shard
+      awaitOthers("contacting the other nodes", cluster.checkSettings(), START_DEADLINE);
+      store.replication().ifPresent(Replicas::allowJoining);
+    }
+  }
+
+  private void startBroker() throws Exception {
+    var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
+    lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
+    broker = newBroker();
+    keys.ifPresent(each -> each.countIn(broker.stats().rejections()));
+    if (isShared()) {
+      RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
+    }
+    broker.servingPeers(this::servingPeers);
+    cluster.exchange(broker.stats().traffic());
+    settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
+    settingsSync.serve(broker);
+    backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);
+  }
+
+  private void awaitRegistry() throws Exception {
+    awaitOthers(
+        "reading the lookup registry of the other nodes", cluster.syncRegistry(), START_DEADLINE);
+  }
+
+  private void openPorts(LoadedSettings loaded, PortCheck reserved) throws Exception {
+    reserved.close();
+    tcp = listenTcp();
+    http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
+    lookupTcp = listenLookupTcp();
+    AkkaStartupLog.restorePorts();
+    cluster.announce(this::profile); // lets other nodes see the catch-up progress
+  }
+
+  private void serve(RunningNode.Serving serving) throws Exception {
+    ProducerInfo self = self();
+    statsd = statsd(self);
+    shutdown.drainWith(this::drain);
+    serving.begins(shutdown::request, stopLimit());
+    List<TopicName> stored = List.of();
+    if (isShared()) {
+      runTopics();
+      importFromNsqd();
+      stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
+      awaitListed(stored);
+    }
+    announce(self, stored.size());
+  }
+
+  private boolean isShared() {
+    return settings.store().store().isShared();
   }
 
   private Optional<ClusterKeys> clusterKeys() {
@@ -285,14 +307,14 @@ final class Node {
     return agreement.isPresent() ? agreement.get().inEffect() : settings;
   }
 
-  private LocalBroker newBroker(LookupRegistry lookup) throws Exception {
+  private LocalBroker newBroker() throws Exception {
     BrokerStore opened = store.open(system);
-    boolean isShared = settings.store().store().isShared();
-    if (isShared) {
+    if (isShared()) {
       lookup.follow(opened.leadership(), () -> opened.trouble().get().isEmpty());
       lookupds.follow(lookup.ledTopics());
     }
-    var announcer = new TopicAnnouncer(lookup, isShared ? Optional.empty() : Optional.of(lookupds));
+    var announcer =
+        new TopicAnnouncer(lookup, isShared() ? Optional.empty() : Optional.of(lookupds));
     LocalBroker started =
         new LocalBroker(
             system,
@@ -371,7 +393,7 @@ final class Node {
 
   /** Announces this node to consumers and other nodes once it can serve. */
   private void announce(ProducerInfo self, int sharedTopics) throws Exception {
-    if (self.tcpPort() > 0) { // remote consumers cannot reach a Unix socket
+    if (self.tcpPort() > 0) { // the port is -1 for a Unix socket
       lookup.announce(self);
       lookupds.announce(self);
     }
@@ -386,9 +408,7 @@ final class Node {
         () -> cluster.others(system.address()));
   }
 
-  /**
-   * Waits until the stats of all topics are loaded, with a timeout in case a topic is unreadable.
-   */
+  /** Waits, with a timeout, until the stats include every stored topic. */
   private void awaitLoaded() {
     long begun = System.nanoTime();
     BrokerStats stats = broker.stats();
@@ -399,10 +419,11 @@ final class Node {
     }
   }
 
-  /** See {@link RunningNode.Starter#start}. */
   static RunningNode start(LoadedSettings settings, RunningNode.Serving serving) throws Exception {
     try (PortCheck ports = PortCheck.reserve(settings.settings())) {
-      return new Node(settings, serving, ports).running();
+      Node node = new Node(settings, ports);
+      node.startUp(settings, serving, ports);
+      return node.running();
     }
   }
 
@@ -428,7 +449,6 @@ final class Node {
         shutdown.ended());
   }
 
-  /** The address of an optional listener, with the port that it has bound. */
   private static Optional<Endpoint> withPort(Optional<Endpoint> address, Optional<Integer> port) {
     return address.flatMap(given -> port.map(given::withPort));
   }
@@ -442,7 +462,10 @@ final class Node {
   }
 
   private Duration stopLimit() {
-    return settings.broker().drainTimeout().plus(cluster.isAlone() ? AFTER_DRAIN : LEAVING);
+    return settings
+        .broker()
+        .drainTimeout()
+        .plus(cluster.isAlone() ? AFTER_DRAIN : Timeouts.LEAVING);
   }
 
   private List<String> warnings() {
@@ -457,10 +480,7 @@ final class Node {
     return warnings;
   }
 
-  /**
-   * Starts the ActorSystem of a node or standalone component; {@code store} is the store's
-   * configuration.
-   */
+  /** Starts the ActorSystem of a node, or of a standalone nsqlookupd or nsqadmin. */
   static ActorSystem<Void> actorSystem(
       Settings settings, EventLoops loops, ActorSystemSetup setup, Config store) {
     AkkaStartupLog.silence();
@@ -491,7 +511,7 @@ final class Node {
   private final class ChannelsElsewhere implements KnownChannels {
     @Override
     public CompletionStage<Listing> of(TopicName topic) {
-      if (nsqd.isImporting(topic)) { // an imported topic keeps its nsqd channels and pauses
+      if (nsqd.isImporting(topic)) { // an imported topic gets its channels from nsqd's files
         return CompletableFuture.completedFuture(Listing.NONE);
       }
       return settingsSync
@@ -502,14 +522,17 @@ final class Node {
     @Override
     public CompletionStage<Listing> retry(TopicName topic) {
       return cluster
-          .syncRegistry() // a forwarded publish can arrive before startup has synced it
+          .syncRegistry() // a publish can arrive before startup has synced the registry
           .thenCompose(synced -> lookup.refresh(topic.value()))
           .thenCompose(fresh -> settingsSync.listing(topic, lookup.otherNodesWith(topic)))
           .thenCombine(external(topic), Listing::and);
     }
 
     private CompletionStage<Listing> external(TopicName topic) {
-      return settings.broker().tcpAddress().isPath() // then not listed in nsqlookupds
+      return settings
+              .broker()
+              .tcpAddress()
+              .isPath() // a node on a Unix socket does not use nsqlookupds
           ? CompletableFuture.completedFuture(Listing.NONE)
           : lookupds.listing(topic);
     }
@@ -520,7 +543,7 @@ final class Node {
     }
   }
 
-  /** Opens the port where nsqds register; {@code flag} is its setting. */
+  /** Opens the port where nsqds register; {@code flag} names its setting in errors. */
   static LookupListener.Bound listenLookup(
       String flag,
       ActorSystem<?> system,
@@ -560,10 +583,6 @@ final class Node {
         settings.broker().topologyRegion());
   }
 
-  /**
-   * Starts pushing metrics to statsd, if configured. Metric names contain the node's advertised
-   * address.
-   */
   private Optional<StatsdPush> statsd(ProducerInfo self) {
     return settings.statsd().isEnabled()
         ? Optional.of(
@@ -654,9 +673,7 @@ final class Node {
     }
   }
 
-  /**
-   * Waits for a step that depends on other nodes. If they reject this node, throws their reason.
-   */
+  /** Waits for a startup step that needs other nodes. Rethrows a rejection without wrapping it. */
   private void awaitOthers(String what, CompletionStage<Done> stage, Duration limit)
       throws Exception {
     try {
@@ -699,10 +716,7 @@ final class Node {
     }
   }
 
-  /**
-   * Stops accepting connections, hands off partitions, lets clients finish, and persists channel
-   * progress.
-   */
+  /** Stops accepting clients, hands off partitions, lets clients finish, and stores progress. */
   private void drain() {
     Duration limit = settings.broker().drainTimeout();
     LOG.info("Stopping within {}", GoDuration.format(stopLimit()));
@@ -721,7 +735,7 @@ final class Node {
         lookupds.close();
       }
       await("closing the TCP port", tcp.unbind());
-      handOver(limit.dividedBy(HAND_OVER_DIVISOR));
+      handOff(limit.dividedBy(HAND_OFF_DIVISOR));
       leaveLookupds();
       http.stopNsqd();
       Duration left = limit.minusNanos(System.nanoTime() - begun);
@@ -752,7 +766,7 @@ final class Node {
     lookupds.close();
   }
 
-  private void handOver(Duration timeout) throws Exception {
+  private void handOff(Duration timeout) throws Exception {
     if (!cluster.hasSuccessor()) {
       return;
     }
@@ -764,8 +778,8 @@ final class Node {
           .warn(
               "Handing off partitions to other nodes took longer than {}; stopping"
                   + " anyway. Other nodes will take over the rest when this node's lease expires",
-              GoDuration.format(timeout));
-    } catch (ExecutionException failure) { // clients and channels are still drained
+              GoDuration.format(Duration.ofMillis(timeout.toMillis())));
+    } catch (ExecutionException failure) { // the shutdown continues with the drain
       system.log().warn("Cannot hand off partitions to other nodes; stopping anyway", failure);
     }
   }

@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a node with a shared store in agreement with the cluster-wide settings, by the rules of
- * {@link DataSettings}, and saves the state in {@code DIR/cluster-settings.json}. One thread calls
- * {@link #received}; the other methods are thread-safe.
+ * Makes a node with a shared store use the cluster-wide settings, by the rules of {@link
+ * DataSettings}, and saves them in {@code DIR/cluster-settings.json}. One thread calls {@link
+ * #received}; the other methods are thread-safe.
  */
 final class NodeAgreement implements SharedState {
   private static final Logger LOG = LoggerFactory.getLogger(NodeAgreement.class);
@@ -120,7 +120,7 @@ final class NodeAgreement implements SharedState {
   private void warn(Map<Endpoint, DataSettings> others, boolean isMember, Set<Endpoint> overdue) {
     Map<String, DataSettings> nodes = new HashMap<>(Map.of(self.toString(), state));
     others.forEach((node, its) -> nodes.put(node.toString(), its));
-    // Report differences only once this node is a member or has heard from another node.
+    // Report differing settings only once this node is a member or has heard from another node.
     // Before that, it is still starting and may be about to change the cluster-wide values.
     List<String> found =
         state.version() > 0 && (isMember || !others.isEmpty())
@@ -129,8 +129,8 @@ final class NodeAgreement implements SharedState {
     if (state.version() == 0 && !overdue.isEmpty()) {
       found =
           List.of(
-              ("No message expires, and settings that keep less than the defaults do not apply,"
-                      + " until these nodes have been started with this version or removed: %s")
+              ("Message expiry and settings that retain less than the defaults are suspended"
+                      + " until these nodes are started with this version or removed: %s")
                   .formatted(overdue.stream().map(Endpoint::toString).sorted().toList()));
     }
     found.stream().filter(each -> !warnings.contains(each)).forEach(each -> LOG.warn("{}", each));

@@ -13,9 +13,6 @@ import java.util.Map;
 final class NodeConfig {
   private NodeConfig() {}
 
-  /**
-   * Builds the configuration; {@code store} is the additional configuration for the node's store.
-   */
   static Config of(Settings settings, EventLoops loops, Config store) {
     Map<String, Object> fromSettings = new HashMap<>(ClusterConfig.of(settings));
     fromSettings.put("herald.embedded-store.durability", settings.store().durability().label());

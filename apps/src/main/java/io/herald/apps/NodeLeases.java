@@ -14,6 +14,7 @@ import io.herald.cluster.lease.LeaseThread;
 import io.herald.cluster.lease.SessionFile;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.text.GoDuration;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -36,34 +37,26 @@ final class NodeLeases implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeLeases.class);
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(5);
 
-  /**
-   * The timeout for ending the lease session. If it passes, other nodes wait for the lease to
-   * expire.
-   */
-  private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
-
   private final LeaseThread thread = new LeaseThread();
   private final LeaseTable table;
   private final Settings settings;
   private final SessionFile sessionFile;
   private final CompletionStage<Boolean> formerEnded;
   private final CompletableFuture<Done> joined = new CompletableFuture<>();
-  private volatile String obstacle = "waiting for a lease from Cassandra"; // why not joined
+  private volatile String obstacle = "waiting for a lease from Cassandra"; // ignored once joined
   private volatile LeaseLeadership leadership; // null until open() is called
   private Supplier<Set<Endpoint>> reachable;
   private TransferDamper damper;
 
-  /** Ends the session left by the node's previous run. The data directory must be locked. */
+  /** Releases the leases of the node's previous run. The data directory must be locked. */
   NodeLeases(LeaseTable table, Settings settings, Path directory) {
     this.table = table;
     this.settings = settings;
     this.sessionFile = new SessionFile(directory);
-    this.formerEnded = sessionFile.endFormer(table); // now, to speed up failover
+    this.formerEnded = sessionFile.endFormer(table); // early, to speed up failover
   }
 
-  /**
-   * Creates the lease-based leader election. It acquires no shard until {@link #join} is called.
-   */
+  /** Creates the leader election, which acquires no shard until {@link #join} is called. */
   Leadership open(ActorSystem<?> system) {
     var holder =
         new LeaseHolder(
@@ -80,13 +73,11 @@ final class NodeLeases implements AutoCloseable {
     return session;
   }
 
-  /** See {@link NodeStore#observe}. */
   void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {
     this.reachable = reachable;
     this.damper = damper;
   }
 
-  /** See {@link NodeStore#join}. */
   CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
     broker.stats().leases(() -> Optional.of(leadership.metrics()));
     CompletionStage<?> unused =
@@ -95,7 +86,7 @@ final class NodeLeases implements AutoCloseable {
             .thenCompose(
                 isEnded -> {
                   if (isEnded) {
-                    LOG.info("Released the partitions that this node's previous run still owned");
+                    LOG.info("Released the partitions that this node's previous run still led");
                   }
                   return leadership.start(reachable, damper);
                 })
@@ -154,14 +145,17 @@ final class NodeLeases implements AutoCloseable {
   public void close() {
     try {
       if (leadership != null) {
-        leadership.close().toCompletableFuture().get(CLOSE_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+        leadership
+            .close()
+            .toCompletableFuture()
+            .get(Timeouts.LEASE_RELEASE.toMillis(), TimeUnit.MILLISECONDS);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (ExecutionException | TimeoutException failure) {
       LOG.warn(
-          "Could not release this node's partitions ({}); other nodes will take them over when the"
-              + " lease expires",
+          "Could not release this node's partitions ({});"
+              + " other nodes will take them over when the lease expires",
           failure.toString());
     }
     thread.close();

@@ -51,9 +51,8 @@ final class NodeShutdown {
   }
 
   /**
-   * Mirrors the given stage, unless the node stops first: the result then fails with the cause, or
-   * is canceled if the stop was requested. This avoids waiting forever for a terminated actor's
-   * reply.
+   * Returns a copy of the stage that fails if the node stops first, so that startup never waits for
+   * a terminated actor's reply. It fails with the cause, or is canceled if the stop was requested.
    */
   <T> CompletionStage<T> unlessEnded(CompletionStage<T> answer) {
     CompletableFuture<T> either = answer.toCompletableFuture().copy();
@@ -84,8 +83,8 @@ final class NodeShutdown {
 
   /**
    * Drains the node, then stops the actors and the event loops. Akka waits only 10 s for the actor
-   * system to terminate, but a store whose peers are unreachable can take longer. The store still
-   * needs the event loops, so they stop only after the termination.
+   * system to terminate, but closing a store with unreachable peers can take longer. The store
+   * needs the event loops, so they are stopped only after the actor system has actually terminated.
    */
   void run(EventLoops loops) throws Exception {
     requested = true;

@@ -51,7 +51,6 @@ interface NodeStore extends AutoCloseable {
   /** Starts what the store needs before the node joins, without waiting for a quorum. */
   default void beforeJoining(ActorSystem<?> system) throws IOException {}
 
-  /** Opens the store for the broker; needs the ActorSystem. */
   BrokerStore open(ActorSystem<?> system);
 
   /**
@@ -61,19 +60,15 @@ interface NodeStore extends AutoCloseable {
   CompletionStage<Done> recover();
 
   /**
-   * Supplies what the store needs to place shard leaders. Called just before the node starts
-   * topics.
+   * Gives the store what it needs to move shard leaders between nodes, before any topic starts.
    *
    * @param reachable supplies the cluster addresses of the nodes that this node can reach
    */
   default void observe(Supplier<Set<Endpoint>> reachable, TransferDamper damper) {}
 
   /**
-   * Starts acquiring shards, unless the store elects shard leaders itself. Called once the broker
-   * is listening for leadership changes.
-   *
-   * @return a stage that fails, with a message for the operator, after {@code
-   *     --cluster-join-timeout}
+   * Starts acquiring shard leases, if the store uses them. The broker must already be listening for
+   * leader changes. The result fails after {@code --cluster-join-timeout}.
    */
   default CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
     return CompletableFuture.completedFuture(Done.getInstance());
@@ -92,22 +87,17 @@ interface NodeStore extends AutoCloseable {
   /** See {@link io.herald.http.NodeStatus#backup}. */
   InputStream backup(Set<String> topics);
 
-  /**
-   * The nodes that take part in agreeing on the cluster-wide {@link DataSettings}. Empty while they
-   * are unknown.
-   */
+  /** The nodes that must agree on the cluster-wide {@link DataSettings}; empty while unknown. */
   default Set<Endpoint> members() {
     return Set.of();
   }
 
-  /**
-   * The cluster-wide settings, if the store saves them so that a new node can read them at startup.
-   */
+  /** The cluster-wide settings; empty if this kind of store does not save them. */
   default Optional<DataSettings> agreedSettings() throws IOException {
     return Optional.empty();
   }
 
-  /** Merges a node's state into {@link #agreedSettings}. Blocks. */
+  /** Merges this node's view of the cluster-wide settings into the saved ones. Blocks. */
   default void agree(DataSettings settings) throws IOException {}
 
   /** Access to Raft replication; empty unless the store is replicated. */

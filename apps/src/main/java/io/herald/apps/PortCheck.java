@@ -16,9 +16,9 @@ import java.util.List;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reserves a node's ports before it writes anything or waits for its store or its peers. If a port
- * is in use, the data directory probably belongs to the server on that port, such as a running
- * nsqd.
+ * Reserves a node's ports before the node writes anything or waits for its store or its peers. If
+ * another server, such as nsqd, is using one of the ports, that server is probably using the data
+ * directory too.
  *
  * <p>The ports are bound but do not listen, because a node cannot respond until it has opened its
  * store. TCP connections are refused, and a second node with the same ports fails immediately.
@@ -102,7 +102,7 @@ final class PortCheck implements AutoCloseable {
       if (isNeeded) {
         throw taken;
       }
-      if (settings.store().store().isShared()) { // warn now: the banner waits for a quorum
+      if (settings.store().store().isShared()) { // startup may be slow, so warn now
         LoggerFactory.getLogger(PortCheck.class)
             .warn("{}; this node starts without a console", StartCommand.cause(taken));
       }
@@ -164,7 +164,6 @@ final class PortCheck implements AutoCloseable {
     release(clusterPorts);
   }
 
-  /** Releases the ports that are still reserved. */
   @Override
   public void close() {
     release(clusterPorts);

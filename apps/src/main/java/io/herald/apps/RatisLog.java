@@ -19,10 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
   static final String LOGGER = "org.apache.ratis";
 
-  /**
-   * The logger that reports why a Raft group has stopped on this node. Its stack traces are
-   * preserved.
-   */
+  /** The Ratis logger that reports why a Raft group has stopped. Its stack traces are kept. */
   private static final String STATE_MACHINE = LOGGER + ".server.impl.StateMachineUpdater";
 
   private static final int LINES_MAX = 3;

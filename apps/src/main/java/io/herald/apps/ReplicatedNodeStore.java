@@ -43,15 +43,15 @@ import org.slf4j.LoggerFactory;
 final class ReplicatedNodeStore implements NodeStore {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicatedNodeStore.class);
 
-  /** Bytes allowed in a stored event besides its messages or keys, such as for a segment index. */
+  /** Space reserved in an event for data other than messages and keys, such as a segment index. */
   private static final int EVENT_OVERHEAD_BYTES = 256 << 10;
 
   /** The size of the Raft log; a node that lags further behind copies another node's store. */
   private static final long LOG_BYTES = 128L << 20;
 
   /**
-   * The Raft log size is at most the disk size divided by this number. Each group retains up to
-   * twice that size, so all groups together use at most an eighth of a small disk.
+   * Limits the size of a Raft log to 1/64 of the disk. A group may retain twice that size, so the
+   * logs of four groups use at most an eighth of a small disk.
    */
   private static final int LOGS_PER_DISK = 64;
 
@@ -64,10 +64,7 @@ final class ReplicatedNodeStore implements NodeStore {
   private EmbeddedStore store;
   private boolean isClosed;
 
-  /**
-   * Creates the store. Blocks until this node's host name resolves, because a machine may be up
-   * before its DNS record exists.
-   */
+  /** Blocks until this node's host name resolves, because its DNS record may not exist yet. */
   ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys)
       throws IOException {
     Path copies = directory.path().resolve(StandaloneRecovery.RAFT_DIRECTORY);
@@ -111,20 +108,14 @@ final class ReplicatedNodeStore implements NodeStore {
         Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::rejected)));
   }
 
-  /**
-   * The node's zone, qualified with its region, because zones in different regions may have the
-   * same name.
-   */
+  /** The node's zone, prefixed with its region, because zone names can repeat across regions. */
   private static String zone(BrokerSettings broker) {
     return broker.topologyRegion().isEmpty()
         ? broker.topologyZone()
         : broker.topologyRegion() + "/" + broker.topologyZone();
   }
 
-  /**
-   * The maximum event size in bytes under these settings. For cursor events, see {@code
-   * CursorChanges}.
-   */
+  /** The size of the largest event that Raft must be able to replicate under these settings. */
   static int changeBytesMax(BrokerSettings limits) {
     int messages = limits.appendBytesMax() + MessagesAppended.FRAMING_BYTES_MAX;
     int largest = Math.max(messages, limits.dedupKeysBytesMax()) + EVENT_OVERHEAD_BYTES;
@@ -145,10 +136,7 @@ final class ReplicatedNodeStore implements NodeStore {
     }
   }
 
-  /**
-   * Relaxes the durability of the embedded store, because the Raft log already protects against
-   * power loss.
-   */
+  /** Makes the embedded store fsync rarely, because the Raft log protects against power loss. */
   @Override
   public Config config() {
     return ConfigFactory.parseMap(
@@ -192,10 +180,7 @@ final class ReplicatedNodeStore implements NodeStore {
     replicas.observe(reachable, damper);
   }
 
-  /**
-   * The recovery timeout. It is effectively unlimited, because copying another node's store can
-   * take arbitrarily long.
-   */
+  /** Sets practically no limit, because copying another node's store can take any time. */
   @Override
   public Duration recoveryLimit() {
     return LONG;

@@ -49,16 +49,15 @@ public record RunningNode(
   @FunctionalInterface
   public interface Starter {
     /**
-     * Returns when all ports are bound and recovery is done; exception messages are meant for the
-     * operator.
+     * Recovers the store and binds all ports. Exception messages are meant for the operator.
      *
-     * @throws java.util.concurrent.CancellationException if the node is drained before that
+     * @throws java.util.concurrent.CancellationException if the node is drained during startup
      */
     RunningNode start(LoadedSettings settings, Serving serving) throws Exception;
   }
 
   /**
-   * Notified when a starting node begins to serve clients; from then on, it must stop gracefully.
+   * Notified when a starting node begins to serve clients. From then on, a stop must be graceful.
    */
   @FunctionalInterface
   public interface Serving {

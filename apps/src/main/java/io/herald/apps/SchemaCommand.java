@@ -19,7 +19,6 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code herald schema}: Herald's tables in Cassandra. */
 @Command(name = "schema", description = "Create or print the tables of the Cassandra store.")
 final class SchemaCommand extends CommandGroup {
   private static final int MOST_REPLICAS = 99;
@@ -82,7 +81,6 @@ final class SchemaCommand extends CommandGroup {
     }
   }
 
-  /** Prints the CQL statements, for administrators who run them themselves. */
   @Command(name = "show", description = "Print the schema as CQL statements for cqlsh.")
   static final class Show implements Runnable {
     private final PrintStream out;

@@ -65,7 +65,7 @@ final class StandaloneServer {
     screen.add(HeraldCommand.versionLine(program));
   }
 
-  /** Starts the server and returns when its ports are bound. */
+  /** Starts the server, and blocks until its ports are bound. */
   static StartCommand.RunningServer start(Program program, LoadedSettings loaded) throws Exception {
     StandaloneServer server = new StandaloneServer(program, loaded);
     try {
@@ -114,10 +114,7 @@ final class StandaloneServer {
         runtime -> ConsoleSite.alone(runtime, settings, LogLevels.site(runtime, open()), tls));
   }
 
-  /**
-   * A gate that admits all callers, because neither nsqlookupd nor nsqadmin requires
-   * authentication.
-   */
+  /** A gate that admits all callers, because nsqlookupd and nsqadmin have no authentication. */
   private HttpGate open() {
     return HttpGate.open(system, settings);
   }

@@ -204,9 +204,7 @@ final class StartCommand implements Callable<Integer> {
         node.ended());
   }
 
-  /**
-   * Prints with a timeout, so that a blocked stream cannot keep the node from starting or exiting.
-   */
+  /** Prints with a timeout, so that a blocked stream cannot hang startup or shutdown. */
   private static void print(PrintStream stream, List<String> lines) {
     Runnable write =
         () -> {
@@ -235,9 +233,8 @@ final class StartCommand implements Callable<Integer> {
   }
 
   /**
-   * The exception's message and that of its root cause (often an OS error), on one line. The text
-   * is escaped and truncated, because libraries may quote arbitrary input that they failed to
-   * parse.
+   * The messages of an exception and its root cause, on one line. The text is escaped and
+   * truncated, because libraries may quote arbitrary input that they failed to parse.
    */
   static String cause(Throwable failure) {
     Throwable root = failure;
@@ -262,10 +259,8 @@ final class StartCommand implements Callable<Integer> {
   private static final class ServiceManager {
     private static final Logger LOG = LoggerFactory.getLogger(ServiceManager.class);
 
-    /** The node is ready; dependent units may start. */
     static final String READY = "READY=1";
 
-    /** The node is shutting down deliberately, which may take up to its shutdown timeout. */
     static final String STOPPING = "STOPPING=1";
 
     static void send(String state) {

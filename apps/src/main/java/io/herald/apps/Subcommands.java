@@ -34,9 +34,9 @@ final class Subcommands {
   }
 
   /**
-   * Adds the subcommand that the arguments name to {@code herald}, fully loaded. Unless that name
-   * is the first argument, also adds a stub with just the description for every other subcommand,
-   * so that picocli can print the help or suggest a spelling.
+   * Loads the subcommand that the arguments name, and adds it to {@code herald}. If the first
+   * argument is not a subcommand, picocli may have to print the help or suggest a spelling, so all
+   * other subcommands are added too, with only their descriptions.
    */
   CommandLine addTo(CommandLine herald, List<String> arguments) {
     String named = arguments.stream().filter(byName::containsKey).findFirst().orElse("");

@@ -26,10 +26,7 @@ final class TestNode implements AutoCloseable {
 
   private final Path data;
 
-  /**
-   * The parent process. It is captured immediately, because the OS reparents a process when its
-   * parent exits.
-   */
+  /** Captured at startup, because a process gets a new parent when the original one exits. */
   private final Optional<ProcessHandle> parent = ProcessHandle.current().parent();
 
   private TestNode(Path data) {
@@ -89,7 +86,6 @@ final class TestNode implements AutoCloseable {
     return all;
   }
 
-  /** Stops the node when its parent process exits. */
   void endWithParent(Runnable stop) {
     var unused = parent.map(program -> program.onExit().thenRun(stop));
   }

@@ -43,7 +43,8 @@ import java.util.function.Supplier;
  */
 public final class TopicSettingsSync {
   private static final String NAME = "herald-settings";
-  private static final Duration FIRST_TIMEOUT = Duration.ofSeconds(1); // publishers are waiting
+  private static final Duration FIRST_TIMEOUT =
+      Duration.ofSeconds(1); // short, because publishers wait for it
   private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(3);
 
   record Ask(TopicName topic, ActorRef<Found> replyTo) implements NodeMessage {}
@@ -101,8 +102,8 @@ public final class TopicSettingsSync {
   }
 
   /**
-   * The settings that another node should inherit. Omits node-local settings, and omits the "not
-   * paused" state, because a pause on any node takes precedence.
+   * The settings that another node should copy when it creates this topic. Omits those that apply
+   * only to this node. Also omits "not paused", so that a pause on any node wins.
    */
   private static Listing inheritable(TopicStats topic, TopicConfig config) {
     List<Value> values = new ArrayList<>(topic.paused() ? List.of(Value.TOPIC_PAUSED) : List.of());

@@ -19,18 +19,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Runs {@code herald start}, uses the node and stops it, first alone and then in a cluster of two.
- * The first use of {@code ./herald} runs this with {@code -XX:ArchiveClassesAtExit}, so that the
- * JVM archives the classes that a node needs; nodes then start in half the time. The first argument
- * is an empty data directory; any others are the settings of one more run, such as its store.
+ * Starts, uses and stops a node, first alone and then in a cluster of two. The first use of {@code
+ * ./herald} runs this class with {@code -XX:ArchiveClassesAtExit}, so that the JVM archives the
+ * classes that a node needs. Nodes then start in half the time. The first argument is an empty data
+ * directory. Any further arguments are settings for an additional run, such as a different store.
  */
 public final class TrainingRun {
   private static final int ERROR = 1;
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
   /**
-   * The time limit for the training run, which delays the first start. A node can run without the
-   * class archive.
+   * The training run is aborted after this time. Nodes can also start without the class archive.
    */
   private static final int LIMIT_MINUTES = 2;
 
@@ -65,10 +64,6 @@ public final class TrainingRun {
         });
   }
 
-  /**
-   * Finds a free port. A seed's address must be known before it starts, because other nodes join
-   * through it.
-   */
   private static int freePort() throws IOException {
     try (ServerSocket probe = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       return probe.getLocalPort();
@@ -157,9 +152,7 @@ public final class TrainingRun {
     }
   }
 
-  /**
-   * Uses IDENTIFY, PUB, SUB, RDY and FIN once; throws IOException if the node rejects one of them.
-   */
+  /** Uses IDENTIFY, PUB, SUB, RDY and FIN once each. */
   private static void publishAndConsume(Endpoint tcp, TopicName topic) throws IOException {
     try (Socket socket = identified(tcp, "{\"feature_negotiation\":true}")) {
       DataInputStream in = new DataInputStream(socket.getInputStream());
@@ -173,7 +166,6 @@ public final class TrainingRun {
     }
   }
 
-  /** A connection that has completed IDENTIFY. */
   private static Socket identified(Endpoint tcp, String identity) throws IOException {
     Socket socket = new Socket();
     socket.connect(tcp.socketAddress(), (int) TIMEOUT.toMillis());

@@ -17,10 +17,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The command line against independent nodes that each hold part of a topic. */
+@Tag("long")
 class AllNodesTest {
   private static final List<NodeUnderTest> NODES = new ArrayList<>();
 

@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,6 +27,7 @@ class BackupCommandTest {
   @TempDir Path directory;
 
   @Test
+  @Tag("long")
   void aNodeIsBackedUpWhileClientsKeepRunning() throws Exception {
     Path file = directory.resolve("today");
     NodeUnderTest node = new NodeUnderTest(directory.resolve("data"), "--segment-bytes=1MiB");
@@ -116,6 +118,7 @@ class BackupCommandTest {
   }
 
   @Test
+  @Tag("long")
   void backupAndRestoreErrorsAreOneLine() throws Exception {
     Path file = directory.resolve("today");
     NodeUnderTest node = new NodeUnderTest(directory.resolve("data"));

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A new topic gets its channels from an external nsqlookupd, even if that fails at first. */
+@Tag("long")
 class ChannelDiscoveryTest {
   @TempDir private Path directory;
 
@@ -77,7 +78,6 @@ class ChannelDiscoveryTest {
   }
 
   @Test
-  @Tag("long")
   void aRetryUndoesNeitherAnUnpauseNorADeletion() throws Exception {
     start("--http-client-request-timeout=1m");
     lookupd.has("orders", false, Map.of("audit", true, "old", false));
@@ -95,7 +95,6 @@ class ChannelDiscoveryTest {
   }
 
   @Test
-  @Tag("long")
   void retentionResumesAfterTheRetryTimeout() throws Exception {
     start("--lookupd-retry-timeout=1s", "--retention-age=0s", "--retention-check-interval=100ms");
     lookupd.fail("/channels", 500);
@@ -105,7 +104,6 @@ class ChannelDiscoveryTest {
   }
 
   @Test
-  @Tag("long")
   void anUnreachableNsqdDoesNotHoldUpRetention() throws Exception {
     start("--retention-age=0s", "--retention-check-interval=100ms");
     lookupd.has("orders", false, Map.of("billing", false));
@@ -116,7 +114,6 @@ class ChannelDiscoveryTest {
   }
 
   @Test
-  @Tag("long")
   void aRestartDoesNotUndoAnUnpause() throws Exception {
     start("--http-client-request-timeout=1m");
     lookupd.has("orders", true, Map.of("audit", true));

@@ -40,6 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Unauthenticated peers and certificate renewal on both ports of replicated nodes. */
+@Tag("long")
 class ClusterPortsTest {
   private static final String SECRET = "7f3c9a1e5b8d2046e1a7";
   private static final ClusterKeys OWN = keys("--cluster-secret=" + SECRET); // costly to derive
@@ -98,7 +99,6 @@ class ClusterPortsTest {
 
   /** The old certificate has expired, so running nodes can no longer reach each other. */
   @Test
-  @Tag("long")
   void renewedCertificatesReachBothPortsWithoutARestart() throws Exception {
     TestCertificates ca = TestCertificates.create("cluster CA");
     Path tls = Files.createDirectory(directory.resolve("tls"));

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,6 +30,7 @@ class CompletionTest {
   }
 
   @Test
+  @Tag("long")
   void fishCompletesThemWithTheirDescriptions() throws Exception {
     assumeTrue(has("fish"), "there is no fish here");
     String script = script("fish");
@@ -43,6 +45,7 @@ class CompletionTest {
   }
 
   @Test
+  @Tag("long")
   void zshAcceptsTheBashScript() throws Exception {
     assumeTrue(has("zsh"), "there is no zsh here");
     assertThat(run("zsh", "-fc", "source " + script("zsh") + "; print -r $_comps[herald]"))

@@ -17,10 +17,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.GZIPInputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A node with a backlog of real log lines, from the package log of a Debian machine. */
+@Tag("long")
 class CompressedSegmentsTest {
   /** Each copy of the log takes more than half a segment, so these leave the open one empty. */
   private static final int COPIES = 4;

@@ -7,10 +7,12 @@ import io.herald.testkit.LiveFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A data directory and its copy use the same archive. */
+@Tag("long")
 class CopiedDataTest {
   @TempDir Path root;
 

@@ -22,10 +22,12 @@ import java.util.Map;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Dead letters of a complete node: created, inspected and redriven, with a TCP client. */
+@Tag("long")
 class DeadLettersTest {
   @TempDir private Path directory;
   private NodeUnderTest node;

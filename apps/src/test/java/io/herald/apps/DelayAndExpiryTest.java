@@ -85,7 +85,7 @@ class DelayAndExpiryTest {
       consumer.fin(next(consumer).id());
       Await.until("all messages are read", () -> peek("deferred").size(), count -> count == 4);
       assertThat(node.herald("message", "cancel", "t", "c", later.get(1)))
-          .contains("cancelled message " + later.get(1) + " in t/c");
+          .contains("canceled message " + later.get(1) + " in t/c");
       assertThat(rejection(later.get(0)))
           .isEqualTo("message " + later.get(0) + " is ended in channel c");
       for (int n = 0; n < 3; n++) {

@@ -12,12 +12,14 @@ import java.nio.file.Path;
 import java.util.Collections;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Clients that close or half-close their sockets while a request waits. */
+@Tag("long")
 class DepartedClientsTest {
   private static NodeUnderTest node;
 

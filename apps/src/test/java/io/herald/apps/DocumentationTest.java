@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -22,11 +23,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
-/** The README and the guides: their commands parse, and their links lead somewhere. */
+/** Checks that the commands, links and class names in all documents are valid. */
 class DocumentationTest {
   private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
@@ -41,6 +43,29 @@ class DocumentationTest {
 
   /** {@code `Class`} or {@code `Class.member`}. */
   private static final Pattern CODE = Pattern.compile("`([A-Z][a-z]\\w+)(?:\\.(\\w+))?`");
+
+  /** The name of a test, which some tables print without backticks. */
+  private static final Pattern TEST = Pattern.compile("\\b[A-Z]\\w+(?:Test|Scenario)\\b");
+
+  private static final Pattern CAPITALIZED = Pattern.compile("\\b[A-Z][a-z]\\w+");
+  private static final Pattern COMMENT = Pattern.compile("(?m)^ *(?:/\\*|\\*|//).*");
+
+  /** Names from other projects, which Herald's code does not use. */
+  private static final Set<String> FOREIGN_NAMES =
+      Set.of(
+          "GrpcLogAppender",
+          "LogAppenderDefault",
+          "LookupdPollInterval",
+          "LookupdSeeds",
+          "PureJavaCrc32C",
+          "RawSize",
+          "SegmentedRaftLog",
+          "ServerImplUtils",
+          "SetConsumeOffset",
+          "StartLeaderElection",
+          "StopChan",
+          "TlsConfig",
+          "TriggerAuthentication");
 
   /** Commands of the script, and those that take the rest of the line as it is. */
   private static final Set<String> ELSEWHERE =
@@ -98,11 +123,11 @@ class DocumentationTest {
   }
 
   @Test
+  @Tag("long")
   void everyLinkLeadsToAPageAndItsHeading() throws IOException {
     List<String> broken = new ArrayList<>();
     for (Path page : pages()) {
-      for (Matcher link = LINK.matcher(Files.readString(page).replaceAll("(?s)```.*?```", ""));
-          link.find(); ) {
+      for (Matcher link = LINK.matcher(prose(page)); link.find(); ) {
         Path target = link.group(1).isEmpty() ? page : page.resolveSibling(link.group(1));
         String heading = link.group(2);
         if (!Files.exists(target) || (heading != null && !headings(target).contains(heading))) {
@@ -125,37 +150,64 @@ class DocumentationTest {
     }
   }
 
-  /** Each step of a message's path names a method, and no name on that page is out of date. */
+  /** A name must occur in the code, and a member must be declared in its class's source file. */
   @Test
-  void everyClassAndMethodOfTheArchitectureExists() throws IOException {
+  @Tag("long")
+  void everyClassAndMethodExists() throws IOException {
+    Map<String, String> sources = sourcesWithoutComments();
+    Set<String> names = new HashSet<>(FOREIGN_NAMES);
+    names.addAll(find(CAPITALIZED, String.join("", sources.values())));
+    names.addAll(find(CAPITALIZED, Files.readString(ROOT.resolve("docs/monitoring/alerts.yml"))));
+    List<String> missing = new ArrayList<>();
+    for (Path page : pages()) {
+      String text = prose(page);
+      for (Matcher name = CODE.matcher(text); name.find(); ) {
+        String type = name.group(1);
+        String member = name.group(2);
+        boolean exists =
+            member != null && sources.containsKey(type)
+                ? declares(sources.get(type), member)
+                : names.contains(type);
+        if (!exists) {
+          missing.add(ROOT.relativize(page) + ": " + name.group());
+        }
+      }
+      for (String test : find(TEST, text)) {
+        if (!names.contains(test)) {
+          missing.add(ROOT.relativize(page) + ": " + test);
+        }
+      }
+    }
+    assertThat(missing).isEmpty();
+  }
+
+  @Test
+  void everyStepOfTheMessagePathNamesAMethod() throws IOException {
+    assertThat(Files.readAllLines(ROOT.resolve("ARCHITECTURE.md")))
+        .filteredOn(line -> line.matches("\\| \\d+ \\|.*"))
+        .hasSizeGreaterThan(15)
+        .allMatch(step -> CODE.matcher(step).results().anyMatch(name -> name.group(2) != null));
+  }
+
+  /** The page without its code blocks. */
+  private static String prose(Path page) throws IOException {
+    return Files.readString(page).replaceAll("(?s)```.*?```", "");
+  }
+
+  private static Set<String> find(Pattern pattern, String text) {
+    return pattern.matcher(text).results().map(found -> found.group()).collect(Collectors.toSet());
+  }
+
+  /** By the name of the top-level class. */
+  private static Map<String, String> sourcesWithoutComments() throws IOException {
     Map<String, String> sources = new HashMap<>();
     try (Stream<Path> files = Files.find(ROOT, 12, (file, attributes) -> isSource(file))) {
       for (Path file : files.toList()) {
         String name = file.getFileName().toString().replace(".java", "");
-        sources.merge(name, Files.readString(file), String::concat);
+        sources.merge(name, COMMENT.matcher(Files.readString(file)).replaceAll(""), String::concat);
       }
     }
-    String all = String.join("", sources.values());
-    String page = Files.readString(ROOT.resolve("ARCHITECTURE.md"));
-    List<String> missing = new ArrayList<>();
-    for (Matcher name = CODE.matcher(page); name.find(); ) {
-      String type = name.group(1);
-      String member = name.group(2);
-      boolean exists =
-          member == null
-              ? all.contains(" " + type + "(") || all.contains(" " + type + " ")
-              : declares(sources.getOrDefault(type, ""), member)
-                  || all.contains(type + "." + member + "(");
-      if (!exists) {
-        missing.add(name.group());
-      }
-    }
-    assertThat(missing).isEmpty();
-    assertThat(page.lines())
-        .filteredOn(line -> line.matches("\\| \\d+ \\|.*"))
-        .as("the steps of a message")
-        .hasSizeGreaterThan(15)
-        .allMatch(step -> CODE.matcher(step).results().anyMatch(name -> name.group(2) != null));
+    return sources;
   }
 
   private static boolean isSource(Path file) {

@@ -64,10 +64,10 @@ class FrozenFormatsTest {
       persistence.replicated.raft.RemoteBackupPart$Request
       persistence.replicated.raft.RemoteReplica$Charged
       persistence.replicated.raft.RemoteReplica$Fitness
+      persistence.replicated.raft.RemoteReplica$Lengths
+      persistence.replicated.raft.RemoteReplica$Piece
       persistence.replicated.raft.RemoteReplica$Query
-      persistence.replicated.raft.ReplicaComparison$Lengths
-      persistence.replicated.raft.ReplicaComparison$Piece
-      persistence.replicated.raft.ReplicaStateMachine$Snapshot
+      persistence.replicated.raft.RemoteReplica$Snapshot
       persistence.replicated.raft.transport.LinkProbes$Echo
       persistence.replicated.raft.transport.LinkProbes$Probe
       persistence.replicated.raft.transport.StatusExchange$Poll

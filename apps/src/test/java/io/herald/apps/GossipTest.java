@@ -67,6 +67,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The heartbeats, gossip and lookup of nodes without a broker, over their real transport. */
+@Tag("long")
 class GossipTest {
   private final List<String> addresses =
       Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort())
@@ -167,7 +168,6 @@ class GossipTest {
 
   /** With a shared store, the ports open before the store is ready; here it never is. */
   @Test
-  @Tag("long")
   void theFirstLookupResponseOfAStartingNodeIsComplete() throws Exception {
     List<String> flags = new ArrayList<>(List.of("--store=replicated"));
     addresses.subList(0, 3).forEach(each -> flags.add("--cluster-seed=" + each));
@@ -215,7 +215,6 @@ class GossipTest {
   }
 
   @Test
-  @Tag("long")
   void twoOfThreeCrashAndOneReturns() throws IOException {
     String shared = "--store=cassandra"; // only ephemeral topics are registered by node
     TestedNode survivor = new TestedNode(0, shared);
@@ -242,7 +241,6 @@ class GossipTest {
   }
 
   @Test
-  @Tag("long")
   void bothSidesOfAPartitionGossipAndThenMerge() throws IOException {
     TestedNode one = new TestedNode(0);
     TestedNode two = new TestedNode(1);
@@ -267,7 +265,6 @@ class GossipTest {
   }
 
   @Test
-  @Tag("long")
   void aCutLinkDownsNeitherEndAndKeepsNoNodeOut() throws IOException {
     TestedNode one = new TestedNode(0);
     TestedNode two = new TestedNode(1);
@@ -286,7 +283,6 @@ class GossipTest {
   }
 
   @Test
-  @Tag("long")
   void theRoundsOfGossipPauseUntilAChangeIsLost() throws IOException {
     TestedNode one = new TestedNode(0);
     TestedNode two = new TestedNode(1);

@@ -27,6 +27,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -151,6 +152,7 @@ class IdempotentPublishTest {
   }
 
   @Test
+  @Tag("long")
   void keysOutliveTheEmptyingOfTheirTopic() throws Exception {
     once("a", "/pub?topic=t", "a1");
     assertThat(post("/topic/empty?topic=t", "").statusCode()).isEqualTo(200);
@@ -158,6 +160,7 @@ class IdempotentPublishTest {
   }
 
   @Test
+  @Tag("long")
   void keysOutliveTheirSegment() throws Exception {
     stop();
     start("--segment-bytes=1MiB", "--durability=process");
@@ -174,6 +177,7 @@ class IdempotentPublishTest {
   }
 
   @Test
+  @Tag("long")
   void duplicatesAreDetectedPerPartition() throws Exception {
     post("/topic/create?topic=t&partition_num=2", "");
     HttpResponse<String> first = once("k", "/pub?topic=t&key=a", "1"); // "a" is 97, "b" 98
@@ -187,6 +191,7 @@ class IdempotentPublishTest {
   }
 
   @Test
+  @Tag("long")
   void withoutAWindowNothingIsRemembered() throws Exception {
     stop();
     start("--dedup-window=0");
@@ -196,6 +201,7 @@ class IdempotentPublishTest {
   }
 
   @Test
+  @Tag("long")
   void thePublisherAddressSurvivesARestart() throws Exception {
     String byHttp = id(post("/pub?topic=t", "one"));
     String byTcp;

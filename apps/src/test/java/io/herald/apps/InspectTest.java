@@ -34,6 +34,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,6 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Trace, peek and the consistency check on a complete node, over HTTP and with {@code herald trace}
  * and {@code herald verify}.
  */
+@Tag("long")
 class InspectTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -345,7 +347,7 @@ class InspectTest {
     Files.write(log, bytes);
     Map<Path, Long> before = lengths();
     assertThat(herald("verify", "--data-path=" + data())).isEqualTo(1);
-    assertThat(out.toString(UTF_8)).contains("damage: ", log.toString(), "1 damaged places");
+    assertThat(out.toString(UTF_8)).contains("damage: ", log.toString(), "1 damaged locations");
     assertThat(herald("verify", "--json", "--data-path=" + data())).isEqualTo(1);
     assertThat(json().path("damage")).hasSize(1);
     assertThat(lengths()).isEqualTo(before);

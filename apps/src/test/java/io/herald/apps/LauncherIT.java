@@ -56,6 +56,7 @@ class LauncherIT {
   }
 
   @Test
+  @Tag("long")
   void configShowNamesTheSourceOfEachValue() throws Exception {
     Files.writeString(directory.resolve("h.conf"), "herald.loops = 3\n");
     try (Fork herald =
@@ -94,6 +95,7 @@ class LauncherIT {
   /** The shell writes the bytes, because this JVM may have no UTF-8 locale itself. */
   @ParameterizedTest
   @CsvSource({"Zo\\303\\253, node-name=Zoë ", "Zo\\353, argument 3 is not valid UTF-8"})
+  @Tag("long")
   void argumentsSurviveWithoutALocaleOrAreRejected(String bytes, String error) throws Exception {
     String script = "exec \"$0\" config show --node-name=$(printf '" + bytes + "')";
     List<String> command = List.of("sh", "-c", script, packaged.toString());
@@ -104,6 +106,7 @@ class LauncherIT {
   }
 
   @Test
+  @Tag("long")
   void aCommandIgnoresTheServersAgentsAndKeepsJvmWarningsOutOfItsOutput() throws Exception {
     String warning = "-XX:+IgnoreUnrecognizedVMOptions -XX:+UseLargePages"; // few machines have any
     var environment =
@@ -121,6 +124,7 @@ class LauncherIT {
 
   @Test
   @EnabledOnOs(OS.LINUX)
+  @Tag("long")
   void compressionNeedsNoTemporaryDirectory() throws Exception {
     String script =
         "echo hello | \"$0\" pipe from stdin then encode zstd then decode zstd to stdout";
@@ -133,6 +137,7 @@ class LauncherIT {
   }
 
   @Test
+  @Tag("long")
   void aLinkWithTheNameOfAToolIsThatTool() throws Exception {
     Path link = Files.createSymbolicLink(directory.resolve("nsq_tail"), packaged);
     try (Fork tail = launch(link, Map.of(), List.of("-version"))) {
@@ -142,6 +147,7 @@ class LauncherIT {
   }
 
   @Test
+  @Tag("long")
   void aPackageStartsANodeButCannotBuild() throws Exception {
     Path nsqd = Files.createSymbolicLink(directory.resolve("nsqd"), packaged);
     List<String> ports = new ArrayList<>();
@@ -173,6 +179,7 @@ class LauncherIT {
     "JDK_JAVA_OPTIONS,  @own.options,                            , 128, G1",
     "JAVA_TOOL_OPTIONS, -Xmx200m -XX:+UseG1GC,               300m, 300, G1"
   })
+  @Tag("long")
   void theUsersJvmOptionsWin(
       String variable, String options, String heraldHeap, long heapMebibytes, String collector)
       throws Exception {
@@ -195,6 +202,7 @@ class LauncherIT {
     "4:memory:/a.slice/b.service, memory/a.slice/memory.limit_in_bytes",
     "4:memory:/docker/hidden,     memory/memory.limit_in_bytes"
   })
+  @Tag("long")
   void theHeapFollowsTheLimitOfAnyEnclosingCgroup(String membership, String limit)
       throws Exception {
     Files.writeString(directory.resolve("membership"), "5:cpu:/\n" + membership + "\n");
@@ -220,6 +228,7 @@ class LauncherIT {
   }
 
   @Test
+  @Tag("long")
   void anOldJavaIsNamed() throws Exception {
     Path bin = Files.createDirectories(directory.resolve("old/bin"));
     Path java =

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -87,6 +88,7 @@ class LookupPortTest {
   }
 
   @Test
+  @Tag("long")
   void aNodeThatDrainsUntilItIsEmptyEndsWithTheLastMessage() throws Exception {
     start("127.0.0.1");
     post(node.http(), "/channel/create?topic=t&channel=c", "", 404);

@@ -6,10 +6,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A node serves requests transparently while it is still opening its stored topics. */
+@Tag("long")
 class ManyTopicsTest {
   private static final int TOPICS = 100;
 

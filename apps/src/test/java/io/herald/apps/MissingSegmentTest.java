@@ -18,12 +18,14 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The messages of a missing segment wait until it is put back, or an operator skips them. */
+@Tag("long")
 class MissingSegmentTest {
   /** Four fill a segment, and the fourth is in its second file. */
   private static final int BODY_BYTES = 300_000;

@@ -7,6 +7,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The data directory of a running node is moved or deleted. Its open files remain writable, but the
  * messages could never be recovered.
  */
+@Tag("long")
 class MovedDataTest {
   @TempDir Path directory;
 

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,6 +42,7 @@ class NsqdImportTest {
   }
 
   @Test
+  @Tag("long")
   void everyChannelGetsExactlyItsMessages() throws Exception {
     NsqdFixtures.install("first", data);
     Map<String, String> files = NsqdFixtures.contents(data);
@@ -73,6 +75,7 @@ class NsqdImportTest {
   }
 
   @Test
+  @Tag("long")
   void laterStartsImportOnlyWhatNsqdHasAdded() throws Exception {
     NsqdFixtures.install("first", data);
     node = new NodeUnderTest(data);
@@ -92,6 +95,7 @@ class NsqdImportTest {
   }
 
   @Test
+  @Tag("long")
   void aRestoredNodeDoesNotImportWhatItsBackupAlreadyHas(@TempDir Path other) throws Exception {
     NsqdFixtures.install("first", data);
     node = new NodeUnderTest(data);

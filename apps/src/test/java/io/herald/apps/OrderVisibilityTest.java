@@ -11,10 +11,12 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** How the statistics, metrics, log and commands show ordered topics and channels. */
+@Tag("long")
 class OrderVisibilityTest {
   private static NodeUnderTest node;
 

@@ -48,6 +48,7 @@ import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,6 +58,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Everything that connects over TLS verifies the server before it sends data or credentials. */
+@Tag("long")
 class OutgoingTlsTest {
   private static final byte[] RESPONSE =
       "HTTP/1.1 500 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".getBytes(UTF_8);

@@ -18,10 +18,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Pipes between three sites never return a message to a site that it has passed through. */
+@Tag("long")
 final class PipeLoopTest {
   @TempDir private static Path directory;
   private static NodeUnderTest a;

@@ -26,10 +26,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Connections to a host whose first address is down. Only a new JVM can use a hosts file. */
+@Tag("long")
 class SeveralAddressesTest {
   @Test
   void everyKindOfClientReachesTheSecondAddressUnderTheHostsName(@TempDir Path directory)

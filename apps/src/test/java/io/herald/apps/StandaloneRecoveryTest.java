@@ -19,10 +19,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code cluster recover --standalone}, on embedded stores that are made to look like replicas. */
+@Tag("long")
 class StandaloneRecoveryTest {
   private static final KeySpace KEYS = new KeySpace(4, 4);
   private static final int ABSENT = KEYS.groupOf("topic|orders");

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -62,6 +63,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void theStartScreenShowsWhatSpeaksTls() throws Exception {
     String[] secure = {
       "--tls-cert=c", "--tls-key=k", "--tls-required", "--auth=token", "--auth-file=f"
@@ -83,6 +85,7 @@ class StartCommandTest {
 
   @Test
   @EnabledOnOs(OS.LINUX)
+  @Tag("long")
   void systemdIsNotifiedWhenTheNodeIsReadyAndWhenItStops() throws Exception {
     assertThat(toldSystemd()).containsExactly("READY=1", "STOPPING=1");
   }
@@ -121,6 +124,7 @@ class StartCommandTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"TERM", "INT", "HUP"})
+  @Tag("long")
   void aSignalStopsTheNodeAndTheExitCodeIsZero(String signal) throws Exception {
     try (Fork node = start().awaitLine("READY")) {
       node.signal(signal);
@@ -131,6 +135,7 @@ class StartCommandTest {
 
   /** The parent is killed, as often happens to a test that hangs. */
   @Test
+  @Tag("long")
   void aTestNodeExitsWithItsParentProcess() throws Exception {
     List<String> command = new ArrayList<>(List.of("sh", "-c", "\"$@\" & wait", "sh"));
     command.addAll(JavaCommand.shortLived());
@@ -154,6 +159,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void aSignalDuringStartupExitsImmediately() throws Exception {
     try (Fork node = start("--node-name=slow-start").awaitLine("starting")) {
       node.signal("TERM");
@@ -162,6 +168,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void aSignalDrainsAStartingNodeThatAlreadyServesClients() throws Exception {
     try (Fork node = start("--node-name=serves-early").awaitLine("serving")) {
       node.signal("TERM");
@@ -171,6 +178,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void aSecondSignalDoesNotWait() throws Exception {
     try (Fork node = start("--node-name=slow-stop", "--drain-timeout=10m").awaitLine("READY")) {
       node.signal("TERM");
@@ -181,6 +189,7 @@ class StartCommandTest {
 
   /** A closed terminal's shell sends the signal again, and {@code --supervise} adds a SIGTERM. */
   @Test
+  @Tag("long")
   void aClosedTerminalDoesNotCutTheStopShort() throws Exception {
     try (Fork node = start("--node-name=slow-stop", "--drain-timeout=10ms").awaitLine("READY")) {
       node.signal("HUP");
@@ -191,6 +200,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void aHungShutdownIsAbortedAfterTheDrainTimeout() throws Exception {
     try (Fork node = start("--node-name=slow-stop", "--drain-timeout=10ms").awaitLine("READY")) {
       node.signal("TERM");
@@ -201,6 +211,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void anUnrequestedStopIsAFailure() throws Exception {
     try (Fork node = start("--node-name=dies")) {
       assertThat(node.exitCode()).isEqualTo(1);
@@ -209,6 +220,7 @@ class StartCommandTest {
   }
 
   @Test
+  @Tag("long")
   void aPortInUseIsReportedInOneLine() throws Exception {
     try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         Fork node = start("--tcp-address=127.0.0.1:" + taken.getLocalPort())) {
@@ -220,6 +232,7 @@ class StartCommandTest {
 
   /** Libraries quote what they could not read, which may be messages. */
   @Test
+  @Tag("long")
   void aLongReasonIsOneShortLine() throws Exception {
     try (Fork node = start("--node-name=quotes")) {
       assertThat(node.exitCode()).isEqualTo(1);

@@ -15,6 +15,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * One tenant's names and the node's paths carry a marker. While the archive and the store fail,
  * another tenant calls every endpoint and view, and must never see it.
  */
+@Tag("long")
 class TenantSecrecyTest {
   private static final String MARKER = "zebra";
   private static final List<String> VIEWS =

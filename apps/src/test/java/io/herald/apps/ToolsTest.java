@@ -43,6 +43,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -179,6 +180,7 @@ final class ToolsTest {
   }
 
   @Test
+  @Tag("long")
   void everyMessageArrivesDespiteServerCrashesAndErrors() throws Exception {
     int count = 300;
     channels("http", "pipe");
@@ -211,6 +213,7 @@ final class ToolsTest {
    * touched.
    */
   @Test
+  @Tag("long")
   void messagesThatWaitLongForTheOutputAreStoredOnce() throws Exception {
     channels("slow", "pipe");
     CompletableFuture<List<Output.Failure>> back = new CompletableFuture<>();

@@ -12,10 +12,12 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A trace tells how a message ended, and calls it finished only if a consumer finished it. */
+@Tag("long")
 class TraceOutcomesTest {
   private static NodeUnderTest node;
 

@@ -12,11 +12,13 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One topic's files cannot be read, for example because they belong to another user. */
+@Tag("long")
 class UnreadableTopicTest {
   @TempDir Path data;
 

@@ -32,7 +32,32 @@ final class Chart {
 
   String svg(String cores) {
     text(MARGIN, 28, BOLD + " font-size=\"16\"", "Messages per second (higher is better)");
-    text(MARGIN, 47, NOTE, "200-byte messages; all nodes and clients share " + cores + ".");
+    text(MARGIN, 47, NOTE, "200-byte log lines; all nodes and clients share " + cores + ".");
+    int y = panels();
+    text(
+        MARGIN,
+        y + 30,
+        NOTE,
+        "Dark: slowest round. Light: fastest round. Each block of bars has its own linear scale.");
+    text(
+        MARGIN,
+        y + 47,
+        NOTE,
+        "Kafka, RabbitMQ and NATS use their Java clients. Herald and nsqd use a lighter load"
+            + " generator, except where noted.");
+    int height = y + 62;
+    return """
+        <svg xmlns="http://www.w3.org/2000/svg" width="%1$s" height="%2$s" viewBox="0 0 %1$s %2$s" \
+        role="img" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">
+        <title>Throughput of Herald, nsqd, Kafka, RabbitMQ and NATS JetStream</title>
+        <rect width="%1$s" height="%2$s" rx="8" fill="#fff"/>
+        %3$s</svg>
+        """
+        .formatted(WIDTH, height, body);
+  }
+
+  /** Draws the titles and bars, and returns the y coordinate of the last row. */
+  private int panels() {
     int y = 90;
     for (int i = 0; i < PANELS.size(); i++) {
       String title = PANELS.get(i).title;
@@ -54,26 +79,7 @@ final class Chart {
         bar(LABELS + i * PANEL, y, broker, PANELS.get(i));
       }
     }
-    text(
-        MARGIN,
-        y + 30,
-        NOTE,
-        "Dark: slowest round. Light: fastest round. Each block of bars has its own linear scale.");
-    text(
-        MARGIN,
-        y + 47,
-        NOTE,
-        "Kafka, RabbitMQ and NATS use their Java clients. Herald and nsqd use a lighter load"
-            + " generator, except where noted.");
-    int height = y + 62;
-    return """
-        <svg xmlns="http://www.w3.org/2000/svg" width="%1$s" height="%2$s" viewBox="0 0 %1$s %2$s" \
-        role="img" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">
-        <title>Throughput of Herald, nsqd, Kafka, RabbitMQ and NATS JetStream</title>
-        <rect width="%1$s" height="%2$s" rx="8" fill="#fff"/>
-        %3$s</svg>
-        """
-        .formatted(WIDTH, height, body);
+    return y;
   }
 
   private void bar(int x, int y, Broker broker, Load load) {
@@ -99,9 +105,9 @@ final class Chart {
 
   private static String abbreviate(Range range) {
     if (range.max() >= 1e6) {
-      return range.dividedBy(new Range(1e6, 1e6)) + "M";
+      return range.dividedBy(1e6) + "M";
     }
-    return range.min() >= 1e3 ? range.dividedBy(new Range(1e3, 1e3)) + "k" : range.toString();
+    return range.min() >= 1e3 ? range.dividedBy(1e3) + "k" : range.toString();
   }
 
   private void text(int x, int y, String attributes, String text) {

@@ -79,7 +79,7 @@ final class Failover {
   }
 
   /**
-   * Sends a signal to one node while publishing through another. Prints one row per topic owner.
+   * Sends a signal to one node while publishing through another. Prints one row per topic leader.
    */
   void around(String signal, String name) throws Exception {
     Target victim =
@@ -90,8 +90,8 @@ final class Failover {
                 () -> new IllegalArgumentException("specify " + name + " with its process ID"));
     Target through = nodes.get((nodes.indexOf(victim) + 1) % nodes.size());
     List<Publisher> publishers = new ArrayList<>();
-    for (Target owner : nodes) {
-      publishers.add(new Publisher(through, owner));
+    for (Target leader : nodes) {
+      publishers.add(new Publisher(through, leader));
     }
     ExecutorService threads = Executors.newCachedThreadPool();
     try {
@@ -104,7 +104,7 @@ final class Failover {
       Publisher affected = publishers.get(nodes.indexOf(victim));
       if (affected.isDone || !victim.runs(affected.topic)) { // the run would show no gap
         throw new IllegalStateException(
-            name + " lost ownership of its topic before the signal was sent; try again");
+            name + " stopped leading its topic before the signal was sent; try again");
       }
       String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
       if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
@@ -124,7 +124,7 @@ final class Failover {
   /** Publishes numbered messages to a dedicated topic, and retries failed publishes. */
   private static final class Publisher {
     private final Target through;
-    private final Target owner;
+    private final Target leader;
     private final String topic;
     private final Histogram micros = new Histogram(2);
     private volatile boolean isDone;
@@ -138,23 +138,23 @@ final class Failover {
     private long longestGap;
     private double seconds;
 
-    Publisher(Target through, Target owner) throws Exception {
+    Publisher(Target through, Target leader) throws Exception {
       this.through = through;
-      this.owner = owner;
+      this.leader = leader;
       for (int tried = 0; tried < TOPICS_TRIED; tried++) {
         String name = "bench-failover-" + System.nanoTime();
         try (NsqConnection connection = NsqConnection.open(through.tcp())) {
           connection.pub(
               name, new byte[BODY_BYTES]); // not SUB: the consumer's node would also list the topic
         }
-        if (owner.runs(name)) {
+        if (leader.runs(name)) {
           this.topic = name;
           return;
         }
         through.deleteTopic(name);
       }
       throw new IllegalStateException(
-          owner.name() + " is not being assigned topics; try again in a minute");
+          leader.name() + " is not being assigned topics; try again in a minute");
     }
 
     /** Stops only after an OK, so that the last gap is counted. */
@@ -217,7 +217,7 @@ final class Failover {
           if (disconnections++ == 0) {
             System.err.printf(
                 "%tT the consumer of %s's topic: %s%n",
-                LocalTime.now(ZoneId.systemDefault()), owner.name(), closed);
+                LocalTime.now(ZoneId.systemDefault()), leader.name(), closed);
           }
           LockSupport.parkNanos(PAUSE.toNanos());
         }
@@ -239,7 +239,7 @@ final class Failover {
           Locale.ROOT,
           "topic on %s, through %s: %,.0f OK/s, p50 %.2f ms, p99 %.2f ms, longest gap %,d ms%s,"
               + " %d errors, %d disconnections, none missing%n",
-          owner.name(),
+          leader.name(),
           through.name(),
           micros.getTotalCount() / seconds,
           micros.getValueAtPercentile(50) / 1e3,

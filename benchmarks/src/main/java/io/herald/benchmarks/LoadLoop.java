@@ -24,7 +24,7 @@ final class LoadLoop implements Callable<Void>, AutoCloseable {
   private int unfinished;
   private int idlePolls;
 
-  /** Takes ownership of the connections, and returns when all are prepared. */
+  /** Takes over the connections, and returns when all are prepared. */
   LoadLoop(List<? extends LoadConnection> connections) throws IOException {
     this.connections = connections;
     for (LoadConnection connection : connections) {

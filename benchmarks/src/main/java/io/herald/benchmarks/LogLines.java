@@ -38,8 +38,8 @@ final class LogLines implements Bodies {
               + " from upstream @",
           "INFO [http-exec-#] com.shop.@.Handler - Completed request_id=$$$$$$$$ status=503"
               + " duration_ms=##",
-          "kubelet: Readiness probe failed for pod shop/@-7d9f8: HTTP probe failed with status"
-              + " code 503");
+          "kubelet: Readiness probe failed for pod shop/@-7d9f8:"
+              + " HTTP probe failed with status code 503");
 
   private final byte[][] pool = new byte[POOL_LINES][];
   private final byte[] scratch = new byte[NumberedMessages.BODY_BYTES];

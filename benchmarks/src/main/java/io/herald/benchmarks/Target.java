@@ -108,7 +108,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
-  /** Whether this cluster node owns the topic. */
+  /** Whether this cluster node leads the topic. */
   boolean runs(String topic) throws IOException, InterruptedException {
     HttpRequest stats = request("/stats?format=json&local=true&topic=" + topic).build();
     return HTTP.send(stats, BodyHandlers.ofString()).body().contains("\"topic_name\"");

@@ -3,8 +3,10 @@ package io.herald.benchmarks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.ByteBuffer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class NumberedMessagesTest {
   @Test
   void everyNumberIsUsedOnceEvenIfTheLastBatchIsPartial() {

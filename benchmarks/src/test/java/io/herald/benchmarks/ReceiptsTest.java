@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class ReceiptsTest {
   private static final Measurement MEASURED =
       new Measurement(4, 1, 1, 1, 1, 0, 0, 0, 0, null, null);

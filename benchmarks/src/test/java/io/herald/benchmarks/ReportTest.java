@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("long")
 class ReportTest {
   private static final Path CHECKOUT = Path.of("..");
 
@@ -18,23 +20,6 @@ class ReportTest {
 
     assertThat(page).as(hint).isEqualTo(report.update(page));
     assertThat(Files.readString(CHECKOUT.resolve(Report.CHART))).as(hint).isEqualTo(report.chart());
-  }
-
-  @Test
-  void synchronousResultsAreShownByPositionAndWarmUp(@TempDir Path results) throws Exception {
-    Files.writeString(results.resolve("setup.json"), "{}");
-    Files.writeString(
-        results.resolve("herald-sync.json"),
-        """
-        {"loads": [
-          {"load": "cold-leader", "brokers": {"herald-sync": [{"messages": 200, "seconds": 2}]}},
-          {"load": "warm-forwarded", "brokers": {"herald-sync": [
-            {"messages": 800, "seconds": 2, "okP99Micros": 4500}]}}]}
-        """);
-
-    assertThat(new Report(results).update(Report.BEGIN + Report.END))
-        .contains("*At the leader* ||||\n| Herald | 100 | not measured | not measured |")
-        .contains("another node* ||||\n| Herald | not measured | 400 | 4.5 |");
   }
 
   @Test
@@ -54,7 +39,7 @@ class ReportTest {
         .startsWith("Before\n")
         .endsWith("After")
         .contains("| Herald | 1,000–3,000 | not measured |")
-        .contains("| RabbitMQ | **0.50–6.0** | not measured |")
+        .contains("| RabbitMQ | 500–2,000 | not measured |")
         .contains("| Kafka | not measured |");
   }
 }

@@ -46,10 +46,8 @@ public interface Broker {
       Cancellation cancellation);
 
   /**
-   * Publishes messages without a key that have already been copied into frames.
-   *
-   * @return a stage that may complete on an event loop, so dependent stages must move blocking or
-   *     expensive work to another thread
+   * Publishes already framed messages without a key. The result may complete on an event loop, so
+   * callbacks must move blocking or expensive work to another thread.
    */
   CompletionStage<Published> publish(
       TopicName topic, FramedMessages messages, Cancellation cancellation);
@@ -70,10 +68,9 @@ public interface Broker {
 
   /**
    * Publishes the second or a later part of a request that is too large to be stored at once. The
-   * topic's rate limit does not count the request's earlier parts against this part, because the
-   * request could otherwise never complete. It rejects this part only if the whole request is
-   * oversized for the limit, and another publisher's oversized batch has already overdrawn the
-   * limit.
+   * topic's rate limit ignores the earlier parts, because the request could otherwise never
+   * complete. The limit rejects this part only if two conditions are met: the whole request exceeds
+   * the allowed burst, and another publisher's oversized request has already exceeded the limit.
    *
    * @param partition as for {@link #publishTo}; if negative, the key applies as in {@link #publish}
    * @param isAdmitted whether the request's largest part is already stored; if so, the rate limit
@@ -121,8 +118,8 @@ public interface Broker {
   }
 
   /**
-   * Fetches messages from a channel for a connectionless client, which settles them with {@link
-   * SettleMessages}. Like a subscription, this creates the topic and channel if necessary.
+   * Fetches messages from a channel for an HTTP consumer, which finishes or requeues them with
+   * {@link SettleMessages}. Like a subscription, this creates the topic and channel if necessary.
    */
   CompletionStage<List<Received>> receive(ReceiveRequest request);
 
@@ -143,7 +140,7 @@ public interface Broker {
     return ask(topic, request);
   }
 
-  /** Sends a request whose reply is {@link io.herald.broker.request.Applied}. */
+  /** Applies a change to a topic or channel, such as a pause. */
   default CompletionStage<Done> change(TopicName topic, Change change) {
     return change(topic, change, Cancellation.NONE);
   }
@@ -161,10 +158,9 @@ public interface Broker {
 
   /**
    * Completes when {@link #stats} includes every operation that was acknowledged before this call.
-   * Never fails, and does not wait for a node that is {@linkplain BrokerStats#isLoading loading}
-   * many topics.
+   * Never fails, and completes early if the node is still loading many topics.
    *
-   * @param topic the only topic of interest, which is loaded ahead of the others
+   * @param topic if present, only this topic is awaited, and it is loaded ahead of the others
    */
   CompletionStage<Done> counted(Optional<TopicName> topic);
 
@@ -189,19 +185,14 @@ public interface Broker {
   /** The last failure, or empty if the node is healthy. */
   Optional<String> unhealthyReason();
 
-  /**
-   * The health problem that statistics report: the {@link #unhealthyReason}, or any other reason
-   * why this node rejects every publish, such as a drain.
-   */
+  /** The {@link #unhealthyReason}, or another reason why this node rejects every publish. */
   default Optional<String> rejectionReason() {
     return unhealthyReason();
   }
 
   /**
-   * Why the combined statistics of all nodes may omit topics or partitions, as far as this node can
-   * tell. The text names no topic or node, so it is safe to show to any caller.
-   *
-   * @param topic the only topic of interest, if any
+   * Explains why the cluster-wide statistics may be incomplete, overall or for the given topic. The
+   * text names no topic or node, so it is safe to show to any caller.
    */
   default Optional<String> incompleteReason(Optional<TopicName> topic) {
     return Optional.empty();

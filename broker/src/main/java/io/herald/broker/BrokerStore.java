@@ -39,10 +39,7 @@ public record BrokerStore(
     Supplier<Optional<String>> trouble,
     Optional<SegmentArchive> archive) {
 
-  /**
-   * A query for persistence IDs that does not wait for other Herald nodes. It covers at least the
-   * shards that this node leads.
-   */
+  /** Lists this node's persistence IDs, and possibly others, without waiting for other nodes. */
   CurrentPersistenceIdsQuery localIds() {
     return journal instanceof EmbeddedReadJournal embedded
         ? embedded::localPersistenceIds

@@ -32,7 +32,7 @@ import io.herald.broker.connection.PolledConsumer;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
 import io.herald.broker.connection.TcpListener;
-import io.herald.broker.limit.TopicTraffic.Waiting;
+import io.herald.broker.limit.Waiting;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.PartitionActivity;
@@ -69,6 +69,7 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
@@ -105,22 +106,10 @@ import org.slf4j.LoggerFactory;
 public final class LocalBroker implements Broker {
   private static final Logger LOG = LoggerFactory.getLogger(LocalBroker.class);
 
-  private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
-
-  /**
-   * The timeout for changes. It is slightly shorter than the HTTP request timeout, so that an HTTP
-   * client gets the broker's error message rather than a generic timeout.
-   */
-  private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(55);
-
   /** The longest that a stats request waits for channels to load their cursors from the store. */
   private static final Duration LOADING_LIMIT = Duration.ofSeconds(1);
 
-  /**
-   * The longest that a stats request for all topics waits for up-to-date counters if the node has
-   * had more than {@code AWAITED_TOPICS_MAX} topics to load. Such a node responds without waiting
-   * for all of them to load.
-   */
+  /** The longest that a stats request waits if there are more than AWAITED_TOPICS_MAX topics. */
   private static final Duration MANY_TOPICS_LIMIT = Duration.ofMillis(200);
 
   /** With at most this many topics, a stats request waits until all of them have loaded. */
@@ -130,8 +119,8 @@ public final class LocalBroker implements Broker {
   public static final Duration AWAITED_TOPICS_LIMIT = Duration.ofSeconds(10);
 
   /**
-   * The number of retention check intervals between sweeps for deleted partitions. A sweep is
-   * expensive, because it lists all persistence IDs.
+   * The leftovers of deleted partitions are cleaned up only on every tenth retention check, because
+   * finding them lists all persistence IDs.
    */
   private static final int CHECKS_PER_SWEEP = 10;
 
@@ -196,22 +185,14 @@ public final class LocalBroker implements Broker {
     if (shards.isShared()) {
       RemoteWatch.start(system, settings.cluster().clusterFailureAfter());
     }
-    this.meter =
-        new LoadMeter(
-            stats,
-            store.leadership()::shardOf,
-            system.settings().config().getInt("herald.placement.idle-load"),
-            settings
-                .cluster()
-                .rebalanceInterval()
-                .dividedBy(2), // so that every rebalancing sees a fresh load
-            NodeClock::monotonicNanos);
+    this.meter = loadMeter();
     Behavior<TopicsProtocol.Command> all =
         Topics.create(shared, shards, settings.cluster().defaultPartitions(), connections::tellAll);
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
     directory.openedBy(topics);
     this.topicRequests =
-        new TopicRequests(system, topics, ASK_TIMEOUT, CHANGE_TIMEOUT, this::unhealthyReason);
+        new TopicRequests(
+            system, topics, Timeouts.BROKER_REQUEST, Timeouts.BROKER_CHANGE, this::unhealthyReason);
     NodeActors.start(system, UndeliveredResponder.create(), "herald-lost-letters", ON_LOOP);
     this.publisher = Publisher.start(system, directory, stats.traffic(), topicRequests::change);
     this.loopPublisher =
@@ -220,6 +201,14 @@ public final class LocalBroker implements Broker {
     if (shared.archive().isConfigured() || store.parts().isPresent()) {
       sweepLater(new Tombstones(shared.archive(), store.purge()));
     }
+  }
+
+  private LoadMeter loadMeter() {
+    // Measure twice per rebalance interval, so that every rebalancing sees a fresh load.
+    Duration interval = settings.cluster().rebalanceInterval().dividedBy(2);
+    int idleLoad = system.settings().config().getInt("herald.placement.idle-load");
+    return new LoadMeter(
+        stats, store.leadership()::shardOf, idleLoad, interval, NodeClock::monotonicNanos);
   }
 
   private TopicContext topicContext(
@@ -250,8 +239,9 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * The owner ID of this node's archive objects. With the replicated store, it is derived from the
-   * cluster ID, which is known here because a node joins its cluster before it runs any partition.
+   * The owner ID in the keys of archived objects. It identifies the cluster if the store is
+   * replicated, and this node otherwise. The cluster ID is already known, because a node joins its
+   * cluster before it runs any partition.
    */
   private long owner(SegmentArchive objects) {
     long restoredMillis = store.restoredMillis().getAsLong();
@@ -263,8 +253,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Schedules the next sweep, which deletes the archive objects and tombstones of deleted
-   * partitions. If a sweep fails, the tombstones remain, so the next sweep retries.
+   * Schedules the next sweep, which deletes the archived segments of deleted partitions and then
+   * their tombstones. If a sweep fails, the tombstones remain, so the next sweep retries.
    */
   private void sweepLater(Tombstones tombstones) {
     Runnable sweep =
@@ -280,11 +270,12 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * The persistence IDs of all local manifests, and of the tombstones in the shards that this node
-   * leads. Tombstones in other shards are left out, because a follower's replica may be incomplete.
+   * Lists the persistence IDs for the archive cleanup: all partition manifests on this node, and
+   * the tombstones of the shards that it leads. The tombstones of other shards are left out,
+   * because a follower's replica may be incomplete.
    */
   private CompletionStage<List<String>> ledPartitionIds() {
-    if (!shards.unavailableShards().isEmpty()) { // no sweep: shard recovery may need tombstones
+    if (!shards.unavailableShards().isEmpty()) { // recovering a shard may need the tombstones
       return CompletableFuture.completedStage(List.of());
     }
     return store
@@ -297,10 +288,7 @@ public final class LocalBroker implements Broker {
         .runWith(akka.stream.javadsl.Sink.seq(), system);
   }
 
-  /**
-   * Starts the actor that monitors free disk space. Must run before any partition starts, because
-   * partitions depend on that actor.
-   */
+  /** Starts the actor that monitors free disk space. It must run before any partition starts. */
   private void startDiskKeeper() {
     if (store.disk() != DiskSpace.UNLIMITED) {
       stats.disk().compressedBy(store.disk().compression());
@@ -310,9 +298,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Samples the counters at intervals aligned to the wall clock, so that the metrics histories of
-   * different nodes line up. Runs off the event loops, because sampling many topics takes several
-   * milliseconds.
+   * Samples the counters at intervals aligned to the wall clock, so that the graphs of different
+   * nodes line up. Runs off the event loops, because it can take several milliseconds.
    */
   private void startSampling() {
     stats.metricsHistory(MetricsHistory.open(settings.node().dataPath().resolve("history")));
@@ -328,9 +315,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Logs a warning for each exhausted memory budget. The budgets for topics, keys and channels are
-   * omitted because their users log shortages themselves, and the caches because they are normally
-   * full.
+   * Logs a warning for each of these memory budgets that is exhausted. The other budgets are either
+   * logged by the code that uses them, or are caches, which are normally full.
    */
   private void logShortages() {
     logShortage(HeapBudget.CONNECTIONS, "Close some of those connections, disable compression");
@@ -364,10 +350,7 @@ public final class LocalBroker implements Broker {
     }
   }
 
-  /**
-   * Discovers the topics in the store and makes them available. {@link #recovered} completes when
-   * all of them have been opened.
-   */
+  /** Finds the stored topics and starts to open them; {@link #recovered} completes afterward. */
   public CompletionStage<Done> findStoredTopics() {
     stats.loadsWhile(
         () -> shards.isShared() ? shards.isLoading() : !recovered.toCompletableFuture().isDone());
@@ -389,8 +372,8 @@ public final class LocalBroker implements Broker {
   }
 
   /**
-   * Lists the topics of a shared store once, during startup. Also announces the topics that
-   * currently have no leader, because a topic is normally announced by its leader.
+   * Lists the topics of a shared store during startup. Also adds those without a leader to the
+   * lookup registry, because normally only a topic's leader registers it.
    */
   public CompletionStage<List<TopicName>> topicsAtStart() {
     return storedTopics()
@@ -428,8 +411,8 @@ public final class LocalBroker implements Broker {
             names -> {
               Set<TopicName> all = new HashSet<>(names);
               all.addAll(stats.topics().keySet());
-              // Add topics that the lookup registry lists but that are unavailable. The
-              // store's list omits a shard's topics if none of its replicas responds.
+              // The store omits a shard's topics if none of its replicas responds, so
+              // add the unavailable topics from the lookup registry.
               shared.listener().announcedTopics().keySet().stream()
                   .filter(name -> directory.unavailableReason(name).isPresent())
                   .forEach(all::add);
@@ -456,7 +439,9 @@ public final class LocalBroker implements Broker {
 
   private CompletionStage<Done> loaded(TopicName topic) {
     return isPending(topic)
-        ? within(shards.isShared() ? LOADING_LIMIT : ASK_TIMEOUT, ask(topic, new AwaitChannels()))
+        ? within(
+            shards.isShared() ? LOADING_LIMIT : Timeouts.BROKER_REQUEST,
+            ask(topic, new AwaitChannels()))
         : CompletableFuture.completedFuture(Done.getInstance());
   }
 
@@ -515,9 +500,7 @@ public final class LocalBroker implements Broker {
     return shards.partitions();
   }
 
-  /**
-   * Whether this node is loading topics after an election. An empty cluster has nothing to load.
-   */
+  /** Whether this node is loading topics after an election; false if it has no topics. */
   public boolean isLoading() {
     return shards.isLoading() && !stats.topics().isEmpty();
   }
@@ -539,27 +522,17 @@ public final class LocalBroker implements Broker {
     }
   }
 
-  /**
-   * Stops unused topics, so that {@link #handOff} interrupts clients for less time; completes
-   * within seconds.
-   */
+  /** Stops unused topics, so that {@link #handOff} interrupts clients for less time. */
   public CompletionStage<Done> prepareHandOff() {
     return shards.prepareToLeave();
   }
 
-  /**
-   * Hands off this node's partitions to other nodes, if there are any. Clients keep working during
-   * the handoff.
-   */
+  /** Hands off this node's partitions to other nodes, if any. Clients keep working meanwhile. */
   public CompletionStage<Done> handOff() {
     return store.leadership().leave();
   }
 
-  /**
-   * Rejects all further publishes to this node's partitions. Consumers are not affected.
-   *
-   * @param reason sent to publishers
-   */
+  /** Rejects all further publishes to this node's partitions, with a reason for the publishers. */
   public void rejectPublishes(String reason) {
     directory.rejectPublishes(reason);
   }
@@ -578,7 +551,7 @@ public final class LocalBroker implements Broker {
             done -> {
               connections.tellAll(Disconnect.INSTANCE);
               return AskPattern.ask(
-                  topics, TopicsProtocol.Drain::new, ASK_TIMEOUT, system.scheduler());
+                  topics, TopicsProtocol.Drain::new, Timeouts.BROKER_REQUEST, system.scheduler());
             })
         .thenCompose(done -> shards.stop());
   }
@@ -692,7 +665,7 @@ public final class LocalBroker implements Broker {
     } else if (cancellation.isCanceled()) {
       return CompletableFuture.failedFuture(Cancellation.error());
     }
-    Cancellation step = new Cancellation(); // cancels only this query, not all of the caller's
+    Cancellation step = new Cancellation(); // the caller may reuse its Cancellation
     CompletionStage<PartitionResults> results =
         topicRequests.ask(false, replyTo -> new TopicsProtocol.Ask(topic, request, step, replyTo));
     cancellation.during(results, Signal.CLOSED, step::cancel);
@@ -794,6 +767,6 @@ public final class LocalBroker implements Broker {
   public Optional<String> writeFailureReason() {
     return Stream.of(Optional.ofNullable(reserve.trouble()), store.trouble().get())
         .flatMap(Optional::stream)
-        .reduce((full, failed) -> full + ". Also: " + failed); // report both problems
+        .reduce((full, failed) -> full + ". Also: " + failed);
   }
 }

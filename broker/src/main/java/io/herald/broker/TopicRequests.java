@@ -30,12 +30,7 @@ final class TopicRequests {
   private final Duration changeTimeout;
   private final Supplier<Optional<String>> trouble;
 
-  /**
-   * Creates an instance.
-   *
-   * @param changeTimeout timeout for changes, which is longer because they may wait for the disk
-   * @param trouble the node's current problem, for the error message; empty if there is none
-   */
+  /** Creates the sender; {@code trouble} supplies the node's current problem for error messages. */
   TopicRequests(
       ActorSystem<?> system,
       ActorRef<TopicsProtocol.Command> topics,
@@ -83,9 +78,7 @@ final class TopicRequests {
               if (cause instanceof TimeoutException) {
                 throw timeoutError(isChange, timeout);
               }
-              throw cause instanceof BrokerException rejection
-                  ? rejection
-                  : new CompletionException(cause);
+              throw cause instanceof BrokerException error ? error : new CompletionException(cause);
             },
             Runnable::run); // otherwise, dependent stages would run in the common pool
   }

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.herald.junit.NsqBroker;
 import io.herald.junit.TestBroker;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -17,6 +18,7 @@ import shop.OrderSystem.Order;
 @NsqBroker
 @SpringBootTest(properties = "nsq.settings.default-requeue-delay=10ms")
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("long")
 class OrderSystemTest {
   @Autowired OrderSystem shop;
 

@@ -72,10 +72,10 @@ final class BatchKeys {
   }
 
   /**
-   * Gives a batch for an unresponsive partition another key, or else holds it. Returns whether it
-   * is held.
+   * Gives a batch for an unresponsive partition another key, or else makes it wait. Returns whether
+   * it waits.
    */
-  boolean hold(Batch batch) {
+  boolean divert(Batch batch) {
     Avoided avoid = avoided.get(batch.queue.topic);
     if (avoid == null || !avoid.concerns(batch)) {
       return false;
@@ -88,7 +88,7 @@ final class BatchKeys {
     return batch.keepsKey;
   }
 
-  List<Batch> held() {
+  List<Batch> waiting() {
     return avoided.values().stream().flatMap(each -> each.waiting.stream()).toList();
   }
 

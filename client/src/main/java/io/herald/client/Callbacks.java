@@ -37,7 +37,7 @@ final class Callbacks {
   private final ThreadPoolExecutor threads =
       new ThreadPoolExecutor(1, 1, IDLE_SECONDS, TimeUnit.SECONDS, waiting, Callbacks::thread);
   private final Executor executor; // the internal pool or the application's executor
-  private final LongConsumer held;
+  private final LongConsumer memory;
   private volatile Run newest; // the run on the most recently added thread; null = none
   private Run newestBefore; // used by relieve() only
   private int messagesBefore; // progress of newestBefore
@@ -45,13 +45,13 @@ final class Callbacks {
   /**
    * Runs callbacks on the given executor, or on an internal pool if there is none.
    *
-   * @param held receives the memory size of messages when their callbacks are queued, and the
+   * @param memory receives the memory size of messages when their callbacks are queued, and the
    *     negated size once they have run
    */
-  Callbacks(Optional<Executor> given, LongConsumer held) {
+  Callbacks(Optional<Executor> given, LongConsumer memory) {
     threads.allowCoreThreadTimeOut(true);
     this.executor = given.orElse(threads);
-    this.held = held;
+    this.memory = memory;
   }
 
   private static Thread thread(Runnable task) {
@@ -69,7 +69,7 @@ final class Callbacks {
     if (bytes == 0) {
       return;
     }
-    held.accept(bytes);
+    memory.accept(bytes);
     Run run = new Run(answer, 0, bytes);
     run.givenBy = Thread.currentThread();
     try {
@@ -142,7 +142,7 @@ final class Callbacks {
         }
       } finally {
         CALLS_BACK.set(isNested);
-        held.accept(-end());
+        memory.accept(-end());
       }
     }
 

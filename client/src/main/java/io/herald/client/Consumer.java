@@ -351,7 +351,7 @@ public final class Consumer implements AutoCloseable {
   }
 
   /** A subscribed connection and its in-flight messages. */
-  final class Session implements Connection.Handler, Message.Holder {
+  final class Session implements Connection.Handler, Message.Source {
     private final Connection connection;
     private final String address;
     private final long number = sessionNumbers.incrementAndGet();

@@ -47,7 +47,10 @@ final class HandlerBackoff {
 
   /** How many messages may be in flight now, out of {@code full}. */
   int allowed(int full) {
-    return isPausing ? 0 : level > 0 ? Math.min(1, full) : full;
+    if (isPausing) {
+      return 0;
+    }
+    return level > 0 ? Math.min(1, full) : full;
   }
 
   /** Records a failure. Returns the pause in nanoseconds, or -1 if nothing changes. */

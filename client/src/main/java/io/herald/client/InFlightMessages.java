@@ -35,32 +35,32 @@ final class InFlightMessages {
 
   /** Adds the messages that are not in flight yet, and removes the others from {@code arrived}. */
   void addNew(List<Message> arrived, long now) {
-    dropHeld(arrived, now);
+    dropRedelivered(arrived, now);
     for (Message message : arrived) {
       append(message, now);
     }
   }
 
   /**
-   * Drops redeliveries of messages that the consumer still holds, which happen because TOUCH only
-   * works up to the broker's max-msg-timeout. Acknowledging the first delivery settles both.
+   * Drops redeliveries of messages that are still in flight, which happen because TOUCH only works
+   * up to the broker's max-msg-timeout. Acknowledging the first delivery settles both.
    */
-  private void dropHeld(List<Message> arrived, long now) {
+  private void dropRedelivered(List<Message> arrived, long now) {
     Set<Id> repeated = new HashSet<>();
     arrived.stream().filter(each -> each.attempts() > 1).map(Id::of).forEach(repeated::add);
     if (repeated.isEmpty()) {
       return;
     }
-    Map<Id, Message> held = new HashMap<>();
+    Map<Id, Message> inFlight = new HashMap<>();
     for (Message each = oldest; each != null; each = each.newer) {
       if (repeated.contains(Id.of(each))) {
-        held.put(Id.of(each), each);
+        inFlight.put(Id.of(each), each);
       }
     }
-    for (Message each : held.values()) {
+    for (Message each : inFlight.values()) {
       touch(each, now);
     }
-    arrived.removeIf(each -> each.attempts() > 1 && held.containsKey(Id.of(each)));
+    arrived.removeIf(each -> each.attempts() > 1 && inFlight.containsKey(Id.of(each)));
   }
 
   void touch(Message message, long now) {

@@ -38,7 +38,7 @@ public final class Lookup {
   private static final JsonMapper JSON = JsonMapper.builder().build();
   private static final int REASON_BYTES_MAX = 500;
   private static final String PORTS =
-      "; check the port: the defaults are 4161 for lookups and 4151 for a" + " broker's HTTP API";
+      "; check the port: the defaults are 4161 for lookups and 4151 for a broker's HTTP API";
 
   /** Matches an error from a Herald-specific endpoint, as formatted by {@link #reason}. */
   private static final Pattern REJECTION =

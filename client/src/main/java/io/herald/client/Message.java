@@ -39,7 +39,7 @@ public final class Message {
   }
 
   /** The connection on which the message is in flight. */
-  interface Holder {
+  interface Source {
     String topic();
 
     String channel();
@@ -69,7 +69,7 @@ public final class Message {
 
   private static final long NO_ID = 0x3030303030303030L; // zeros
 
-  private final Holder session;
+  private final Source session;
   private final long timestampNanos;
   private final int attempts;
   final long idHead;
@@ -84,7 +84,7 @@ public final class Message {
   long touchedAt;
   volatile Outcome outcome = Outcome.NONE;
 
-  Message(Holder session, byte[] bytes, int from, int length, int frameType) {
+  Message(Source session, byte[] bytes, int from, int length, int frameType) {
     ByteBuffer data = ByteBuffer.wrap(bytes, from, length);
     this.session = session;
     this.timestampNanos = data.getLong();
@@ -116,7 +116,7 @@ public final class Message {
     return new Message(publication, attempts);
   }
 
-  private record NoBroker(String topic) implements Holder {
+  private record NoBroker(String topic) implements Source {
     @Override
     public String channel() {
       return "test";

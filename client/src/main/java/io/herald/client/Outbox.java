@@ -86,7 +86,7 @@ final class Outbox {
     int size = 0;
     while (size < WRITE_BYTES && canWrite()) {
       Batch batch = retries.isEmpty() ? gather(ready.remove()) : retries.remove();
-      if (keys.hold(batch)) {
+      if (keys.divert(batch)) {
         leave(batch);
       } else {
         unanswered.add(batch);

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 
-/** An unconfirmed message of a {@link Producer}, and the future that its sender holds. */
+/** An unconfirmed message of a {@link Producer}, and the future that its sender has. */
 final class Pending extends CompletableFuture<Producer.PublishResult> {
   /** The approximate memory overhead per message, excluding the body. */
   private static final int OVERHEAD_BYTES = 100;

@@ -926,7 +926,7 @@ public final class Producer implements AutoCloseable {
   private Duration longestWait() {
     List<Pending> first = new ArrayList<>(stranded.stream().limit(1).toList());
     brokers.forEach(broker -> broker.outbox.addOldest(first));
-    keys.held().forEach(batch -> first.add(batch.messages.get(0)));
+    keys.waiting().forEach(batch -> first.add(batch.messages.get(0)));
     if (callbacks.next() instanceof Completion answer) {
       first.add(answer.messages.get(0));
     }
@@ -1003,7 +1003,7 @@ public final class Producer implements AutoCloseable {
         unsent.batches().forEach(batch -> left.addAll(batch.messages));
         left.addAll(unsent.queued());
       }
-      keys.held().forEach(batch -> left.addAll(batch.messages));
+      keys.waiting().forEach(batch -> left.addAll(batch.messages));
       keys.clear();
       pendingBytes = 0;
     } finally {

@@ -120,8 +120,8 @@ public final class TlsFiles {
     }
     if (problem.startsWith("Illegal given domain name")) {
       return new IOException(
-          "Java cannot verify certificates for host names that contain _; use another name for the"
-              + " host",
+          "Java cannot verify certificates for host names that contain _;"
+              + " use another name for the host",
           failure);
     }
     if (REJECTED.matcher(problem).matches()) {

@@ -126,26 +126,26 @@ public final class TopicDeclaration {
    */
   public void createChannels(ClientSettings settings, List<String> lookups, List<String> brokers)
       throws IOException {
-    Set<String> holders = new TreeSet<>(brokers);
+    Set<String> targets = new TreeSet<>(brokers);
     Set<String> others = new TreeSet<>();
     IOException failure = null;
     for (String address : lookups) {
       try {
         Lookup lookup = new Lookup(address, settings);
-        holders.addAll(lookup.brokersOf(topic));
+        targets.addAll(lookup.brokersOf(topic));
         others.addAll(lookup.brokersToPublish().keySet());
       } catch (IOException e) { // another lookup may list the same brokers
         failure = new IOException(address + ": " + e.getMessage(), e);
       }
     }
-    if (holders.isEmpty()) { // a new topic; other brokers inherit its channels
-      others.stream().limit(1).forEach(holders::add);
+    if (targets.isEmpty()) { // a new topic; other brokers inherit its channels
+      others.stream().limit(1).forEach(targets::add);
     }
-    if (holders.isEmpty()) {
+    if (targets.isEmpty()) {
       throw failure == null ? new IOException("no lookup lists a broker") : failure;
     }
     failure = null;
-    for (String broker : holders) {
+    for (String broker : targets) {
       try {
         createChannels(settings, broker);
       } catch (IOException e) {

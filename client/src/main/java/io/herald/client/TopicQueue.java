@@ -26,12 +26,12 @@ final class TopicQueue {
   boolean isReady;
   private int bytes;
   private int newestSize; // messages in the most recent batch
-  private int released; // the first waiting messages, which must not be held back
+  private int released; // the first waiting messages, which must not be delayed
   private String lastKey = ""; // the partition key of the message that was added last
 
   /**
    * The last waiting message whose partition key differs from its predecessor's, or null. The
-   * batches before it cannot grow, so nothing is gained by holding them back.
+   * batches before it cannot grow, so nothing is gained by delaying them.
    */
   private Pending keyChange;
 

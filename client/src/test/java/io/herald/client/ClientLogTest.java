@@ -14,6 +14,7 @@ import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
@@ -133,6 +134,7 @@ class ClientLogTest {
 
   /** Many programs that try out this client have no logging configured. */
   @Test
+  @Tag("long")
   void theExceptionExplainsWhyNoBrokerConfirmed() {
     String unusedAddress = FreePort.address();
     assertThat(failure(Producer.builder().brokers(unusedAddress)))

@@ -16,7 +16,7 @@ class InFlightMessagesTest {
   }
 
   @Test
-  void aRedeliveryOfAHeldMessageOnlyRestartsItsTimeout() {
+  void aRedeliveryOfAnInFlightMessageOnlyRestartsItsTimeout() {
     Message first = message(1, 1);
     Message second = message(2, 1);
     Message third = message(3, 2);

@@ -13,7 +13,7 @@ import java.util.List;
 
 /**
  * The NSQ protocol server and its limits. If 0 has a special meaning for a setting, the component
- * holds the resolved value, except for {@code broadcastTcpPort} and {@code broadcastHttpPort} (0 =
+ * has the resolved value, except for {@code broadcastTcpPort} and {@code broadcastHttpPort} (0 =
  * the bound port) and {@code maxChannelConsumers}, {@code maxConnections} and {@code
  * maxConnectionsPerAddress} (0 = no limit).
  */
@@ -72,8 +72,7 @@ public record BrokerSettings(
   static final Setting<Endpoint> TCP_ADDRESS =
       Setting.ofNsqd("tcp-address", ENDPOINT_OR_PATH, new Endpoint("0.0.0.0", 4150))
           .describedAs(
-              "Address on which NSQ clients publish and consume, or the path of a Unix"
-                  + " socket.");
+              "Address on which NSQ clients publish and consume, or the path of a Unix socket.");
 
   static final Setting<String> BROADCAST_ADDRESS =
       Setting.derived("broadcast-address", TEXT, Host::name)
@@ -88,7 +87,7 @@ public record BrokerSettings(
       Setting.ofNsqd("broadcast-tcp-port", COUNT, 0)
           .within(0, PORT_MAX)
           .describedAs(
-              "TCP port that /lookup advertises to consumers; 0 = the port of" + " --tcp-address.");
+              "TCP port that /lookup advertises to consumers; 0 = the port of --tcp-address.");
 
   static final Setting<Integer> BROADCAST_HTTP_PORT =
       Setting.ofNsqd("broadcast-http-port", COUNT, 0)
@@ -100,14 +99,14 @@ public record BrokerSettings(
           .within(0, NODE_ID_MAX)
           .asInNsqd()
           .describedAs(
-              "Node ID reported at /config/id, as in nsqd. Herald does not use it for"
-                  + " message IDs.");
+              "Node ID reported at /config/id, as in nsqd."
+                  + " Herald does not use it for message IDs.");
 
   static final Setting<Integer> MEM_QUEUE_SIZE =
       Setting.ofNsqd("mem-queue-size", COUNT, 10_000)
           .clampedTo(0, Integer.MAX_VALUE)
           .describedAs(
-              "Maximum number of messages that each partition of an ephemeral topic holds"
+              "Maximum number of messages that each partition of an ephemeral topic keeps"
                   + " in memory; when it is full, the oldest are dropped. Other topics store"
                   + " all messages on disk and report any depth above this number as"
                   + " backend_depth, as in nsqd.");
@@ -123,8 +122,7 @@ public record BrokerSettings(
       Setting.ofNsqd("max-msg-timeout", DURATION, Duration.ofMinutes(15))
           .clampedTo(MILLI, YEAR)
           .describedAs(
-              "Maximum time a message can stay in flight, even if the client keeps"
-                  + " sending TOUCH.");
+              "Maximum time a message can stay in flight, even if the client keeps sending TOUCH.");
 
   static final Setting<Integer> MAX_MSG_SIZE =
       Setting.ofNsqd("max-msg-size", SMALL_SIZE, 1 << 20)
@@ -225,7 +223,7 @@ public record BrokerSettings(
 
   /**
    * The highest allowed limit on deduplication keys. Cassandra stores a partition's keys in one
-   * row, at 20 bytes each, and a row can hold 16 MiB.
+   * row, at 20 bytes each, and a row is limited to 16 MiB.
    */
   private static final int DEDUP_KEYS_LIMIT = 500_000;
 
@@ -244,9 +242,8 @@ public record BrokerSettings(
       Setting.of("max-deferred-per-channel", COUNT, 1_000_000)
           .within(1, Integer.MAX_VALUE)
           .describedAs(
-              "Maximum number of messages that consumers can defer with REQ, per channel"
-                  + " and partition. Further delays are rejected. Deferred publishes are not"
-                  + " limited.");
+              "Maximum number of messages that consumers can defer with REQ, per channel and"
+                  + " partition. Further delays are rejected. Deferred publishes are not limited.");
 
   static final Setting<Duration> DEDUP_WINDOW =
       Setting.of("dedup-window", DURATION, Duration.ofMinutes(10))

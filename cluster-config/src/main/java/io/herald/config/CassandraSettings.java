@@ -57,7 +57,7 @@ public record CassandraSettings(
       Setting.of("lease-duration", DURATION, Duration.ofSeconds(8))
           .within(Duration.ofSeconds(2), Duration.ofMinutes(5))
           .describedAs(
-              "How long a node owns its partitions after it last renewed its lease in"
+              "How long a node leads its partitions after it last renewed its lease in"
                   + " Cassandra. When a node dies, failover waits this long.");
 
   public CassandraSettings {

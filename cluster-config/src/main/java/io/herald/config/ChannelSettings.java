@@ -80,21 +80,18 @@ public record ChannelSettings(
       Setting.of("rate-limit", ValueType.COUNT, 0)
           .within(0, Integer.MAX_VALUE)
           .describedAs(
-              "Maximum number of messages delivered per second from each partition; 0 ="
-                  + " no limit.");
+              "Maximum number of messages delivered per second from each partition; 0 = no limit.");
 
   static final Setting<Long> RATE_LIMIT_BYTES =
       Setting.of("rate-limit-bytes", ValueType.SIZE, 0L)
           .within(0L, Long.MAX_VALUE)
           .describedAs(
-              "Maximum number of bytes delivered per second from each partition; 0 = no"
-                  + " limit.");
+              "Maximum number of bytes delivered per second from each partition; 0 = no limit.");
 
   static final Setting<Boolean> SKIP =
       Setting.of("skip", ValueType.SWITCH, false)
           .describedAs(
-              "Finish all messages on arrival, without delivering them, until this is"
-                  + " turned off.");
+              "Finish all messages on arrival, without delivering them, until this is turned off.");
 
   static final Setting<Duration> EXPIRE_UNUSED =
       Setting.of("expire-unused", ValueType.DURATION, Duration.ZERO)
@@ -115,7 +112,7 @@ public record ChannelSettings(
       Setting.of("order-on-failure", ValueType.words(OnFailure.class), OnFailure.SKIP)
           .describedAs(
               "What an ordered channel does with a message that fails permanently: skip"
-                  + " dead-letters it and continues with its key, block holds the key until an"
+                  + " dead-letters it and continues with its key, block stops the key until an"
                   + " operator unblocks it.");
 
   /** When the channel lost its last consumer. Set by Herald and hidden from users. */

@@ -106,8 +106,7 @@ public record ClusterSettings(
       Setting.of("cluster-failure-after", DURATION, Duration.ofSeconds(3))
           .within(Duration.ofSeconds(1), Duration.ofMinutes(5))
           .describedAs(
-              "How long a node can be unresponsive before the others consider it"
-                  + " unreachable.");
+              "How long a node can be unresponsive before the others consider it unreachable.");
 
   static final Setting<Duration> REPLACE_AFTER =
       Setting.of("replace-after", DURATION, Duration.ofMinutes(10))

@@ -61,9 +61,9 @@ public record ConsoleSettings(
       Setting.of("acl-http-header", TEXT, "X-Forwarded-User")
           .matching(name -> name.matches("[\\w-]+"), "the name of an HTTP header")
           .describedAs(
-              "HTTP header that identifies the user for --admin-user. A proxy in front of"
-                  + " the console must set it, and the console must be reachable only through"
-                  + " that proxy.");
+              "HTTP header that identifies the user for --admin-user."
+                  + " A proxy in front of the console must set it,"
+                  + " and the console must be reachable only through that proxy.");
 
   static final Setting<String> ALLOW_CONFIG_FROM_CIDR =
       Setting.of("allow-config-from-cidr", TEXT, "127.0.0.1/8")
@@ -71,8 +71,7 @@ public record ConsoleSettings(
               range -> range.isEmpty() || AddressRange.isValid(range),
               "an address range such as 10.0.0.0/8, or empty")
           .describedAs(
-              "CIDR range from which the console accepts /config requests; empty = any"
-                  + " address.");
+              "CIDR range from which the console accepts /config requests; empty = any address.");
 
   static final Setting<String> NOTIFICATION_HTTP_ENDPOINT =
       Setting.of("notification-http-endpoint", SERVER, "")

@@ -25,8 +25,8 @@ public record HttpSettings(
   static final Setting<Optional<Endpoint>> HTTPS_ADDRESS =
       Setting.ofNsqd("https-address", ENDPOINT_OR_NONE, Optional.of(Endpoint.allInterfaces(4152)))
           .describedAs(
-              "Address of the nsqd HTTP API over TLS, used if --tls-cert is set; empty ="
-                  + " disabled.");
+              "Address of the nsqd HTTP API over TLS, used if --tls-cert is set;"
+                  + " empty = disabled.");
 
   static final Setting<List<String>> ALLOWED_HOST =
       Setting.of("allowed-host", ValueType.listOf(TEXT), List.<String>of())

@@ -23,13 +23,13 @@ public record NodeSettings(
           .matching(
               NAME.asMatchPredicate(), "1 to 64 letters, digits, dots, dashes and underscores")
           .describedAs(
-              "Name of this node in the cluster and in log lines. Defaults to the host" + " name.");
+              "Name of this node in the cluster and in log lines. Defaults to the host name.");
 
   static final Setting<Path> DATA_PATH =
       Setting.ofNsqd("data-path", PATH, Path.of("data"))
           .describedAs(
-              "Directory for everything the node stores (nsqd's default is the working"
-                  + " directory).");
+              "Directory for everything the node stores"
+                  + " (nsqd's default is the working directory).");
 
   static final Setting<Integer> PORT_OFFSET =
       Setting.of("port-offset", COUNT, 0)

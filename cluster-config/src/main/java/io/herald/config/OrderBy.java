@@ -66,7 +66,7 @@ public record OrderBy(Kind kind, String name) {
     return kind == Kind.HEADER || kind == Kind.JSON || kind == Kind.PUBLISHER;
   }
 
-  /** The field that holds the key. Only for {@link Kind#JSON}. */
+  /** The field that contains the key. Only for {@link Kind#JSON}. */
   public JsonPath path() {
     return JsonPath.parse(name);
   }

@@ -70,8 +70,8 @@ final class SettingRules {
     if (archive.isEnabled() && settings.store().store() == StoreSettings.Kind.CASSANDRA) {
       throw reject(
           ArchiveSettings.ARCHIVE,
-          "needs the embedded or replicated store, because Cassandra has no segment files to"
-              + " upload");
+          "needs the embedded or replicated store,"
+              + " because Cassandra has no segment files to upload");
     }
     requireBucket(ArchiveSettings.ARCHIVE_ENDPOINT, archive.archiveEndpoint());
     requireBucket(ArchiveSettings.ARCHIVE_VIRTUAL_HOST, archive.archiveVirtualHost());
@@ -135,8 +135,7 @@ final class SettingRules {
   private void checkOwnAddress(List<Endpoint> seeds) {
     if (cluster.clusterAddress().isEmpty() && mayBecomeClear(seeds)) {
       throw new SettingException(
-          "cannot tell yet which --cluster-seed is this node; set --cluster-address"
-              + " to specify it"
+          "cannot tell yet which --cluster-seed is this node; set --cluster-address to specify it"
               + Endpoint.unresolvedAmong(seeds),
           settings);
     }

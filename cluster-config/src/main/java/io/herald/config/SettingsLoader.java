@@ -185,7 +185,7 @@ public final class SettingsLoader {
     putDefault(listener, isOpen ? Optional.of(new Endpoint(host, port)) : Optional.empty());
   }
 
-  @SuppressWarnings("unchecked") // the map holds the value that this same setting parsed
+  @SuppressWarnings("unchecked") // the map has the value that this same setting parsed
   private <T> T value(Setting<T> setting) {
     return (T) valuesByName.get(setting.name());
   }

@@ -23,8 +23,7 @@ public record StatsdSettings(
               address -> address.isEmpty() || address.matches("\\S*:\\d{1,5}"),
               "host:port, or empty")
           .describedAs(
-              "UDP address (host:port) of a statsd server to send metrics to; empty ="
-                  + " disabled.");
+              "UDP address (host:port) of a statsd server to send metrics to; empty = disabled.");
 
   static final Setting<String> STATSD_PREFIX =
       Setting.ofNsqd("statsd-prefix", TEXT, "nsq.%s")
@@ -43,7 +42,7 @@ public record StatsdSettings(
       Setting.ofNsqd("statsd-udp-packet-size", COUNT, 508)
           .clampedTo(1, UDP_BYTES_MAX)
           .describedAs(
-              "Maximum UDP packet size in bytes; a single line that exceeds it is not" + " split.");
+              "Maximum UDP packet size in bytes; a single line that exceeds it is not split.");
 
   static final Setting<Boolean> STATSD_EXCLUDE_EPHEMERAL =
       Setting.ofNsqd("statsd-exclude-ephemeral", SWITCH, false)

@@ -74,10 +74,9 @@ public record StoreSettings(
       Setting.of("retention-bytes", SIZE, 0L)
           .within(0L, 1L << 50)
           .describedAs(
-              "Maximum uncompressed size of a partition, including archived messages. Above it,"
-                  + " finished messages are"
-                  + " deleted early, and if that is not enough, publishes are rejected; 0 = no"
-                  + " limit.");
+              "Maximum uncompressed size of a partition, including archived messages."
+                  + " Above it, finished messages are deleted early,"
+                  + " and if that is not enough, publishes are rejected; 0 = no limit.");
 
   static final Setting<Duration> RETENTION_CHECK_INTERVAL =
       Setting.of("retention-check-interval", DURATION, Duration.ofSeconds(60))
@@ -100,9 +99,8 @@ public record StoreSettings(
       Setting.of("local-retention-age", DURATION, Duration.ofHours(6))
           .within(Duration.ZERO, Duration.ofDays(36_500))
           .describedAs(
-              "How long segments that are in the --archive also stay on the disk, even if they"
-                  + " are unfinished. They are deleted from the disk earlier if it is low on"
-                  + " space.");
+              "How long segments that are in the --archive also stay on the disk, even if they are"
+                  + " unfinished. They are deleted from the disk earlier if it is low on space.");
 
   static final Setting<Long> LOCAL_RETENTION_BYTES =
       Setting.of("local-retention-bytes", SIZE, 0L)
@@ -126,7 +124,7 @@ public record StoreSettings(
    */
   public int batchBytesMax() {
     long most = store == Kind.REPLICATED ? BATCH_BYTES_MAX : 192 << 10;
-    if (store == Kind.EMBEDDED && durability == Durability.POWER) { // readers hold whole batches
+    if (store == Kind.EMBEDDED && durability == Durability.POWER) { // readers load whole batches
       most = Math.max(most, Math.min(BATCH_BYTES_MAX, Runtime.getRuntime().maxMemory() / 512));
     }
     return (int) Math.min(most, segmentBytes / 4);

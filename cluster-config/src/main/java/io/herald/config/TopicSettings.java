@@ -43,7 +43,7 @@ public record TopicSettings(
       Setting.of("retention-age", ValueType.DURATION, Duration.ZERO)
           .within(Duration.ZERO, AGE_MAX)
           .describedAs(
-              "How long finished messages are retained; unset = the node's" + " --retention-age.");
+              "How long finished messages are retained; unset = the node's --retention-age.");
 
   static final Setting<Long> RETENTION_BYTES =
       Setting.of("retention-bytes", ValueType.SIZE, 0L)
@@ -90,15 +90,15 @@ public record TopicSettings(
       Setting.of("publish-rate", ValueType.COUNT, 0)
           .within(0, Integer.MAX_VALUE)
           .describedAs(
-              "Number of published messages per second above which when-limited applies; 0 = no"
-                  + " limit.");
+              "Number of published messages per second above which when-limited applies;"
+                  + " 0 = no limit.");
 
   static final Setting<Long> PUBLISH_BYTE_RATE =
       Setting.of("publish-byte-rate", ValueType.SIZE, 0L)
           .within(0L, BYTES_MAX)
           .describedAs(
-              "Number of published body bytes per second above which when-limited applies; 0 ="
-                  + " no limit.");
+              "Number of published body bytes per second above which when-limited applies;"
+                  + " 0 = no limit.");
 
   static final Setting<LimitBy> PUBLISH_LIMIT_BY =
       Setting.of("publish-limit-by", ValueType.LIMIT_BY, LimitBy.TOPIC)
@@ -208,7 +208,7 @@ public record TopicSettings(
 
   /** What happens to a publish above publish-rate or publish-byte-rate. */
   public enum WhenLimited {
-    /** The publish is held until it is within the limit. */
+    /** The publish is delayed until it is within the limit. */
     WAIT,
     /** The publish fails. */
     REJECT,

@@ -61,8 +61,7 @@ record ValueType<T>(
   static final ValueType<Endpoint> ENDPOINT_OR_PATH =
       single(
               "host:port|path",
-              "host:port with a port from 0 to 65535 (0 picks a free port), or a path"
-                  + " with a slash",
+              "host:port with a port from 0 to 65535 (0 picks a free port), or a path with a slash",
               Endpoint::parseWithPath,
               Endpoint::toString)
           .spelled("", "127.0.0.1:0"); // turns nsqd's port off, but a node needs one

@@ -23,7 +23,7 @@ class EverySourceTest {
   void everyKeyHasASampleThatIsNotItsDefaultAndOneComponent() throws Exception {
     List<String> keys = SettingTable.all().stream().map(Setting::name).toList();
     assertThat(samples.keySet()).containsExactlyInAnyOrderElementsOf(withoutFiles(keys));
-    assertThat(Samples.held(Settings.defaults()).keySet())
+    assertThat(Samples.values(Settings.defaults()).keySet())
         .containsExactlyInAnyOrderElementsOf(withoutFiles(keys));
     samples.forEach(
         (key, text) -> {
@@ -149,7 +149,7 @@ class EverySourceTest {
 
   private static void expectSamples(
       LoadedSettings loaded, Map<String, String> expected, String origin) throws Exception {
-    assertThat(Samples.held(loaded.settings())).containsAllEntriesOf(expected);
+    assertThat(Samples.values(loaded.settings())).containsAllEntriesOf(expected);
     for (LoadedSettings.Value value : loaded.values()) {
       if (expected.containsKey(value.key())) {
         boolean isSecret = value.key().matches(".*-(password|secret)");

@@ -143,23 +143,22 @@ final class Samples {
   }
 
   /** The values of all record components as text, by setting. */
-  static Map<String, String> held(Settings settings) throws ReflectiveOperationException {
-    Map<String, String> held = new LinkedHashMap<>();
+  static Map<String, String> values(Settings settings) throws ReflectiveOperationException {
+    Map<String, String> values = new LinkedHashMap<>();
     for (RecordComponent area : Settings.class.getRecordComponents()) {
       Object areaSettings = area.getAccessor().invoke(settings);
       for (RecordComponent component : area.getType().getRecordComponents()) {
         String key = RecordReader.kebabCase(component.getName());
         Object value = component.getAccessor().invoke(areaSettings);
         if (area.getType() != UpstreamSettings.class) { // those are nsqadmin-only flags
-          held.put(key, write(SettingTable.byName(key).orElseThrow(), value));
+          values.put(key, write(SettingTable.byName(key).orElseThrow(), value));
         }
       }
     }
-    return held;
+    return values;
   }
 
-  @SuppressWarnings(
-      "unchecked") // a component holds the value parsed by the setting of the same name
+  @SuppressWarnings("unchecked") // a component has the value parsed by the setting of the same name
   private static <T> String write(Setting<T> setting, Object value) {
     return value instanceof String text
         ? text

@@ -5,6 +5,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.model.Uri;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.console.Changes.Outcome;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
@@ -172,7 +173,7 @@ public final class AllNodes {
             of,
             node ->
                 node.isHerald() || path.equals(STATS)
-                    ? nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT)
+                    ? nodes.ask(node, user, method, target, body, Timeouts.CLIENT_REQUEST)
                     : CompletableFuture.failedStage(onlyStatistics()))
         .thenApply(Changes::outcome);
   }

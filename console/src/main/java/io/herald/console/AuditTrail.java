@@ -143,7 +143,7 @@ final class AuditTrail {
               action.add(entry);
             });
     return actions.stream()
-        .map(action -> deed(action, isEverywhere, nodes, name))
+        .map(action -> summarize(action, isEverywhere, nodes, name))
         .sorted(Comparator.comparing(Action::at).reversed())
         .toList();
   }
@@ -156,7 +156,7 @@ final class AuditTrail {
             .allMatch(other -> entry.isSoonAfter(other.at(), TWICE));
   }
 
-  private static Action deed(
+  private static Action summarize(
       List<Entry> action,
       boolean isEverywhere,
       Collection<String> nodes,
@@ -167,12 +167,7 @@ final class AuditTrail {
     action.stream()
         .filter(entry -> !entry.isDone() && (done.isEmpty() || entry.result() != NOT_FOUND))
         .forEach(entry -> rejected.put(name.apply(entry.node()), entry.result()));
-    String where =
-        nodes.size() < 2 || (isEverywhere && !first.topic().isEmpty())
-            ? ""
-            : done.size() == nodes.size()
-                ? done.size() == 2 ? " on both nodes" : " on all %d nodes".formatted(done.size())
-                : done.isEmpty() ? "" : " on " + String.join(", ", done);
+    boolean isClusterWide = nodes.size() < 2 || (isEverywhere && !first.topic().isEmpty());
     String failed =
         rejected.entrySet().stream()
             .map(each -> "%s: %d".formatted(each.getKey(), each.getValue()))
@@ -181,10 +176,17 @@ final class AuditTrail {
         first.at(),
         (first.who().isEmpty() ? "an anonymous user" : first.who())
             + sentence(first, !done.isEmpty())
-            + where
+            + (isClusterWide || done.isEmpty() ? "" : where(done, nodes.size()))
             + (rejected.isEmpty() ? "" : failed),
         first.from(),
         !rejected.isEmpty());
+  }
+
+  private static String where(List<String> done, int nodeCount) {
+    if (done.size() != nodeCount) {
+      return " on " + String.join(", ", done);
+    }
+    return nodeCount == 2 ? " on both nodes" : " on all %d nodes".formatted(nodeCount);
   }
 
   private static List<String> places(Stream<Entry> entries, UnaryOperator<String> name) {
@@ -217,7 +219,7 @@ final class AuditTrail {
   private static String decoded(String text) {
     try {
       return Paths.decode(text);
-    } catch (IllegalArgumentException nonsense) {
+    } catch (IllegalArgumentException malformed) {
       return text;
     }
   }

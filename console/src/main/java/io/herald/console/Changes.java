@@ -2,6 +2,7 @@ package io.herald.console;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
@@ -106,7 +107,7 @@ record Changes(
       return all(List.of(nodes.self()), user, method, target, body);
     }
     if (OF_CLUSTER.contains(path)) {
-      return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
+      return inRegistry(user, method, target, body);
     }
     if (path.equals("cluster/drain")) {
       return drain(user, query.require("node", "MISSING_ARG_NODE"), without(raw, "node"));
@@ -116,53 +117,63 @@ record Changes(
           query.find("node").map(node -> List.of(nodes.named(node))).orElseGet(nodes::heralds);
       return all(of, user, method, "/" + path + "?" + without(raw, "node"), body);
     }
+    return changeTopic(user, method, path, query, body);
+  }
+
+  /** Applies a change to a topic or to one of its channels. */
+  private CompletionStage<Outcome> changeTopic(
+      ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
+    String raw = user.rawQuery();
+    String target = "/" + path + "?" + raw;
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     if (path.equals("topic/delete") && query.isTrue("name_only")) { // only its name is left
-      return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
+      return inRegistry(user, method, target, body);
     }
-    List<Node> holders = nodes.of(topic);
+    List<Node> topicNodes = nodes.of(topic);
     if (path.equals("topic/delete") || path.equals("channel/delete")) {
-      return nodes // the registry first, so that it stops sending consumers to a node that is
-          // deleting
+      // The registry goes first, so that it stops sending consumers to a node that is deleting.
+      return nodes
           .ask(lookup, user.ask(method, target, body))
-          .thenCompose(done -> all(holders, user, method, target, body));
+          .thenCompose(done -> all(topicNodes, user, method, target, body));
     }
-    if (path.equals("channel/seek")) {
-      return seek(holders, user, path, "to");
-    }
-    if (path.equals("channel/create")) {
-      return seek(holders, user, path, "from");
-    }
-    if (path.equals("channel/requeue") && query.find("id").isPresent()) {
-      return all(holders, user, method, target, body); // the timestamp selects one of them
+    if (path.equals("channel/seek") || path.equals("channel/create")) {
+      return seek(topicNodes, user, path, path.equals("channel/seek") ? "to" : "from");
     }
     if (BY_ID.contains(path) && query.find("node").isPresent()) {
       Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
       return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
     }
-    if (OF_TOPIC.contains(path)) {
-      return all(holders, user, method, target, body);
+    // Of the messages that have the ID on different nodes, the timestamp selects one.
+    boolean isRequeueById = path.equals("channel/requeue") && query.find("id").isPresent();
+    if (OF_TOPIC.contains(path) || isRequeueById) {
+      return all(topicNodes, user, method, target, body);
     }
-    if (ON_ONE.contains(path)) {
-      Node one =
-          holders.stream()
-              .filter(each -> !nodes.isUnresponsive(each))
-              .findFirst()
-              .orElse(holders.get(0));
-      if (nodes.isStandalone() && path.equals("topic/create")) { // so that it is listed immediately
-        return nodes
-            .ask(lookup, user.ask(method, "/topic/create?topic=" + Paths.encode(topic), body))
-            .thenCompose(done -> all(List.of(one), user, method, target, body));
-      }
-      return all(List.of(one), user, method, target, body);
+    if (!ON_ONE.contains(path)) {
+      throw new HttpError(404, "NOT_FOUND", "no such endpoint can be forwarded to other nodes");
     }
-    throw new HttpError(404, "NOT_FOUND", "no such endpoint can be forwarded to other nodes");
+    List<Node> one = List.of(firstResponsive(topicNodes));
+    if (nodes.isStandalone() && path.equals("topic/create")) { // so that it is listed immediately
+      return nodes
+          .ask(lookup, user.ask(method, "/topic/create?topic=" + Paths.encode(topic), body))
+          .thenCompose(done -> all(one, user, method, target, body));
+    }
+    return all(one, user, method, target, body);
+  }
+
+  private Node firstResponsive(List<Node> of) {
+    return of.stream().filter(each -> !nodes.isUnresponsive(each)).findFirst().orElse(of.get(0));
+  }
+
+  private CompletionStage<Outcome> inRegistry(
+      ConsoleUser user, String method, String target, byte[] body) {
+    return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
   }
 
   private CompletionStage<Outcome> all(
       List<Node> of, ConsoleUser user, String method, String target, byte[] body) {
     return nodes
-        .gather(user, of, node -> nodes.ask(node, user, method, target, body, Nodes.LONG_TIMEOUT))
+        .gather(
+            user, of, node -> nodes.ask(node, user, method, target, body, Timeouts.CLIENT_REQUEST))
         .thenApply(Changes::outcome);
   }
 
@@ -171,20 +182,20 @@ record Changes(
    * starts after the target time seeks to its beginning, unless that is true of all nodes.
    */
   private CompletionStage<Outcome> seek(
-      List<Node> holders, ConsoleUser user, String path, String position) {
+      List<Node> topicNodes, ConsoleUser user, String path, String position) {
     String raw = user.rawQuery();
     QueryParameters query = QueryParameters.parse(raw);
-    if (holders.size() == 1
+    if (topicNodes.size() == 1
         || query.find(position).isEmpty()
         || query.discardPolicy() != DiscardPolicy.REJECT) {
-      return seek(holders, user, path, position, raw);
+      return seek(topicNodes, user, path, position, raw);
     }
     // Otherwise, some nodes could move while others ask for a confirmation.
-    return seek(holders, user, path, position, without(raw, "dry_run") + "&dry_run=true")
+    return seek(topicNodes, user, path, position, without(raw, "dry_run") + "&dry_run=true")
         .thenCompose(
             preview -> {
               DiscardPolicy.REJECT.check(skipped(preview));
-              return seek(holders, user, path, position, raw);
+              return seek(topicNodes, user, path, position, raw);
             });
   }
 
@@ -196,9 +207,9 @@ record Changes(
   }
 
   private CompletionStage<Outcome> seek(
-      List<Node> holders, ConsoleUser user, String path, String position, String query) {
+      List<Node> topicNodes, ConsoleUser user, String path, String position, String query) {
     String fromOldest = without(query, position) + "&" + position + "=beginning";
-    return gather(holders, user, "/" + path + "?" + query)
+    return gather(topicNodes, user, "/" + path + "?" + query)
         .thenCompose(
             gathered -> {
               List<Node> younger =
@@ -216,7 +227,7 @@ record Changes(
 
   private CompletionStage<Gathered<Reply>> gather(List<Node> of, ConsoleUser user, String target) {
     return nodes.gather(
-        user, of, node -> nodes.ask(node, user, "POST", target, Nodes.LONG_TIMEOUT));
+        user, of, node -> nodes.ask(node, user, "POST", target, Timeouts.CLIENT_REQUEST));
   }
 
   private static boolean isBeforeHistory(Reply reply) {
@@ -239,23 +250,23 @@ record Changes(
   static Outcome outcome(Gathered<Reply> gathered) {
     Map<String, JsonNode> answers = new TreeMap<>();
     List<Problem> problems = new ArrayList<>(gathered.problems());
-    HttpError rejection = null;
+    HttpError error = null;
     for (Map.Entry<Node, Reply> each : gathered.answers().entrySet()) {
       String node = each.getKey().name();
       try {
-        answers.put(node, each.getValue().orRejection().json());
-      } catch (HttpError rejected) {
-        if (rejected.status() != NOT_FOUND) { // a node without the channel has nothing to do
-          problems.add(new Problem(node, rejected));
+        answers.put(node, each.getValue().orThrow().json());
+      } catch (HttpError failure) {
+        if (failure.status() != NOT_FOUND) { // a node without the channel has nothing to do
+          problems.add(new Problem(node, failure));
         }
-        rejection = rejection == null || rejection.status() == NOT_FOUND ? rejected : rejection;
+        error = error == null || error.status() == NOT_FOUND ? failure : error;
       }
     }
-    boolean isUnknown = rejection == null || rejection.status() == NOT_FOUND;
+    boolean isUnknown = error == null || error.status() == NOT_FOUND;
     if (answers.isEmpty() && isUnknown && !problems.isEmpty()) { // according to the other nodes
       throw Nodes.silent(problems.get(0));
     } else if (answers.isEmpty()) {
-      throw rejection;
+      throw error;
     }
     return new Outcome(answers, problems);
   }
@@ -280,7 +291,7 @@ record Changes(
             .orElseThrow(() -> new HttpError(409, "NOT_HERALD", "the console cannot stop an nsqd"));
     Node atLookup =
         new Node(port.toString(), port.host(), port.port(), node.version(), false, true);
-    return one(user, node, nodes.ask(atLookup, user, "POST", target, Nodes.LONG_TIMEOUT));
+    return one(user, node, nodes.ask(atLookup, user, "POST", target, Timeouts.CLIENT_REQUEST));
   }
 
   /** Removes a parameter from a raw query. */

@@ -223,7 +223,7 @@ public final class ConsoleSite implements HttpSite {
     CompletionStage<HttpResponse> answer;
     try {
       check(gate.foreignPage(request));
-      // A query must not hold memory for a body while it waits for response memory.
+      // A query must not keep memory for a body while it waits for response memory.
       long bytesMax = request.method().value().equals("GET") ? TOKEN_BYTES_MAX : BODY_BYTES_MAX;
       answer =
           withBody(
@@ -349,7 +349,7 @@ public final class ConsoleSite implements HttpSite {
   }
 
   /**
-   * Reads a body as soon as there is memory to publish it, and holds that memory until the work is
+   * Reads a body as soon as there is memory to publish it, and keeps that memory until the work is
    * done. {@code work} receives a user whose requests to this node share the same reservation.
    */
   private CompletionStage<HttpResponse> withBody(

@@ -157,7 +157,7 @@ final class CounterPoller {
     }
     return nodes
         .ask(node, user, "GET", "/stats?format=json&include_clients=false", Nodes.SHORT_TIMEOUT)
-        .thenApply(reply -> moment(node, reply.orRejection()));
+        .thenApply(reply -> moment(node, reply.orThrow()));
   }
 
   private static Moment own(Broker broker) {

@@ -183,9 +183,10 @@ final class HealthAlerts {
 
   /** A duration of at least a minute, in its largest unit. */
   static String age(Duration age) {
-    return age.toDays() > 1
-        ? count(age.toDays(), "day")
-        : age.toHours() > 0 ? count(age.toHours(), "hour") : count(age.toMinutes(), "minute");
+    if (age.toDays() > 1) {
+      return count(age.toDays(), "day");
+    }
+    return age.toHours() > 0 ? count(age.toHours(), "hour") : count(age.toMinutes(), "minute");
   }
 
   private static Alert kept(TopicRow topic) {

@@ -1,5 +1,6 @@
 package io.herald.console;
 
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.Nodes.Gathered;
@@ -71,7 +72,8 @@ final class HealthMonitor {
               user,
               nodes.heralds(),
               node ->
-                  nodes.ask(node, user.detached(), "GET", "/verify?idle=false", Nodes.LONG_TIMEOUT))
+                  nodes.ask(
+                      node, user.detached(), "GET", "/verify?idle=false", Timeouts.CLIENT_REQUEST))
           .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
     }
     return last.unbalanced().stream().filter(user::maySee).toList();

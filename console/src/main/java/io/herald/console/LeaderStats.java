@@ -30,19 +30,19 @@ final class LeaderStats {
   private static final String NO_TOPICS = TOPICS + " None\n";
   private static final String PRODUCERS = "\nProducers:";
 
-  private static final String SILENT_OWNER = "partitions on unresponsive nodes are missing";
+  private static final String SILENT_LEADER = "partitions on unresponsive nodes are missing";
 
   private LeaderStats() {}
 
   /**
-   * Adds the owners' statistics to this node's response. Fails with 502 if no owner responds,
+   * Adds the leaders' statistics to this node's response. Fails with 502 if no leader responds,
    * because a missing topic would look deleted.
    */
   static CompletionStage<HttpResponse> add(Nodes nodes, ConsoleUser user, Reply own) {
-    Set<String> owners = nodes.holders(user.query().find("topic").orElseThrow());
+    Set<String> leaders = nodes.namesWith(user.query().find("topic").orElseThrow());
     List<Node> asked = // the registry may not list a new topic yet
         nodes.heralds().stream()
-            .filter(node -> !node.isSelf() && (owners.isEmpty() || owners.contains(node.name())))
+            .filter(node -> !node.isSelf() && (leaders.isEmpty() || leaders.contains(node.name())))
             .toList();
     String target = PATH + "?" + user.rawQuery();
     return nodes
@@ -50,12 +50,10 @@ final class LeaderStats {
             user,
             asked,
             node ->
-                nodes
-                    .ask(node, user, "GET", target, Nodes.SHORT_TIMEOUT)
-                    .thenApply(Reply::orRejection))
+                nodes.ask(node, user, "GET", target, Nodes.SHORT_TIMEOUT).thenApply(Reply::orThrow))
         .thenApply(
             gathered -> {
-              if (!owners.isEmpty() && gathered.answers().isEmpty() && !asked.isEmpty()) {
+              if (!leaders.isEmpty() && gathered.answers().isEmpty() && !asked.isEmpty()) {
                 return Responses.problem(Nodes.silent(gathered.problems().get(0)));
               }
               return user.query().find("format").orElse("").equals("json")
@@ -64,32 +62,32 @@ final class LeaderStats {
             });
   }
 
-  private static HttpResponse json(ObjectNode own, Gathered<Reply> owners) {
-    for (Map.Entry<Node, Reply> owner : owners.answers().entrySet()) {
-      JsonNode topics = owner.getValue().json().path("topics");
+  private static HttpResponse json(ObjectNode own, Gathered<Reply> leaders) {
+    for (Map.Entry<Node, Reply> leader : leaders.answers().entrySet()) {
+      JsonNode topics = leader.getValue().json().path("topics");
       if (topics.isArray()) { // null if the node does not have the topic
         ArrayNode all = own.get("topics") instanceof ArrayNode some ? some : own.putArray("topics");
-        topics.forEach(topic -> all.add(owner.getKey().mark(topic)));
+        topics.forEach(topic -> all.add(leader.getKey().mark(topic)));
       }
     }
     Stream.concat(
-            owners.problems().stream().map(any -> SILENT_OWNER),
-            owners.answers().values().stream().map(it -> it.json().path("incomplete").textValue()))
+            leaders.problems().stream().map(any -> SILENT_LEADER),
+            leaders.answers().values().stream().map(it -> it.json().path("incomplete").textValue()))
         .filter(Objects::nonNull)
         .findFirst()
         .ifPresent(reason -> own.put("incomplete", reason));
     return Responses.json(own);
   }
 
-  private static HttpResponse text(String own, Gathered<Reply> owners) {
+  private static HttpResponse text(String own, Gathered<Reply> leaders) {
     StringBuilder topics = new StringBuilder();
-    for (Reply owner : owners.answers().values()) {
-      String text = new String(owner.body(), UTF_8);
+    for (Reply leader : leaders.answers().values()) {
+      String text = new String(leader.body(), UTF_8);
       if (!text.contains(NO_TOPICS)) {
         topics.append(text, text.indexOf(TOPICS) + TOPICS.length(), text.lastIndexOf(PRODUCERS));
       }
     }
-    String notice = owners.problems().isEmpty() ? "" : "\nIncomplete: " + SILENT_OWNER + "\n";
+    String notice = leaders.problems().isEmpty() ? "" : "\nIncomplete: " + SILENT_LEADER + "\n";
     return Responses.text(
         own.replace(NO_TOPICS, notice + (topics.isEmpty() ? NO_TOPICS : TOPICS + topics)));
   }

@@ -3,6 +3,7 @@ package io.herald.console;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
@@ -53,7 +54,7 @@ record MessageViews(Nodes nodes) {
         .gather(user, nodes.heralds(topic), node -> newest(node, user, topic, limit))
         .thenApply(
             gathered -> {
-              Collection<Messages> all = gathered.orRejection().answers().values();
+              Collection<Messages> all = gathered.orThrow().answers().values();
               return new Messages(
                   all.stream()
                       .flatMap(each -> each.messages().stream())
@@ -114,7 +115,7 @@ record MessageViews(Nodes nodes) {
     String target = "/message/search?order=newest&limit=" + PAGE + "&" + user.rawQuery();
     return nodes
         .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
-        .thenApply(gathered -> Matches.of(gathered.orRejection()));
+        .thenApply(gathered -> Matches.of(gathered.orThrow()));
   }
 
   /**
@@ -124,7 +125,7 @@ record MessageViews(Nodes nodes) {
    *     {@code published} for this topic
    * @param others how many of the newest messages are from other connections, by host: HTTP
    *     publishers and clients that have disconnected
-   * @param traffic the loudest publishers on all nodes; empty if only nsqds have the topic
+   * @param traffic the busiest publishers on all nodes; empty if only nsqds have the topic
    */
   record Publishers(
       Optional<TopicPublishers> traffic,
@@ -225,7 +226,7 @@ record MessageViews(Nodes nodes) {
             user,
             nodes.heralds(topic),
             node -> scan(node, user, target + Paths.encode(places.getOrDefault(node.name(), "0"))))
-        .thenApply(gathered -> page(skip, gathered.orRejection()));
+        .thenApply(gathered -> page(skip, gathered.orThrow()));
   }
 
   /** A channel's dead letters on all nodes, counted by reason. */
@@ -239,7 +240,7 @@ record MessageViews(Nodes nodes) {
         .thenApply(
             gathered ->
                 new Reasons(
-                    gathered.orRejection().answers().values().stream()
+                    gathered.orThrow().answers().values().stream()
                         .map(json -> HeraldJson.MAPPER.convertValue(json, DeadLetterReasons.class))
                         .reduce(DeadLetterReasons::plus)
                         .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
@@ -257,7 +258,7 @@ record MessageViews(Nodes nodes) {
         .thenApply(
             gathered ->
                 new Keys(
-                    gathered.orRejection().answers().entrySet().stream()
+                    gathered.orThrow().answers().entrySet().stream()
                         .map(each -> keys(each.getKey(), each.getValue()))
                         .reduce((sum, more) -> sum.plus(more, KEYS))
                         .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
@@ -272,8 +273,8 @@ record MessageViews(Nodes nodes) {
   /** Sends a query that may read many messages, and therefore has a longer timeout. */
   private CompletionStage<JsonNode> scan(Node node, ConsoleUser user, String target) {
     return nodes
-        .ask(node, user, "GET", target, Nodes.LONG_TIMEOUT)
-        .thenApply(reply -> reply.orRejection().json());
+        .ask(node, user, "GET", target, Timeouts.CLIENT_REQUEST)
+        .thenApply(reply -> reply.orThrow().json());
   }
 
   private static Peeked page(String skip, Gathered<JsonNode> gathered) {

@@ -60,10 +60,9 @@ record MetricsSeries(String node, int intervalSeconds, long end, List<Series> se
       int missing = longer.length - shorter.length;
       for (int i = 0; i < shorter.length; i++) {
         Double before = sum[missing + i];
-        sum[missing + i] =
-            before == null || shorter[i] == null
-                ? (before == null ? shorter[i] : before)
-                : (Double) (before + shorter[i]);
+        if (shorter[i] != null) {
+          sum[missing + i] = shorter[i] + (before == null ? 0 : before);
+        }
       }
       return sum;
     }

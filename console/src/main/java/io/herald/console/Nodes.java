@@ -60,9 +60,6 @@ final class Nodes {
   /** The timeout for queries. A node that takes longer is reported as not responding. */
   static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
-  /** The timeout for changes and searches. A node reports its own timeout after 60 s. */
-  static final Duration LONG_TIMEOUT = Duration.ofSeconds(65);
-
   /**
    * How long an unresponsive node is skipped, so that it does not delay results from the others.
    */
@@ -134,9 +131,9 @@ final class Nodes {
     }
 
     /** Wraps an in-memory error response from this node. */
-    static Reply of(akka.http.javadsl.model.HttpResponse rejection, ResponseMemory memory) {
-      HttpEntity.Strict body = (HttpEntity.Strict) rejection.entity();
-      return new Reply(rejection.status().intValue(), body.getData().toArray(), memory);
+    static Reply of(akka.http.javadsl.model.HttpResponse error, ResponseMemory memory) {
+      HttpEntity.Strict body = (HttpEntity.Strict) error.entity();
+      return new Reply(error.status().intValue(), body.getData().toArray(), memory);
     }
 
     boolean isOk() {
@@ -154,13 +151,13 @@ final class Nodes {
     }
 
     /** Returns this reply, or throws the node's error. */
-    Reply orRejection() {
+    Reply orThrow() {
       if (isOk()) {
         return this;
       }
-      JsonNode rejection = json();
-      String message = rejection.path("message").asText(rejection.asText());
-      throw new HttpError(status, cut(rejection.path("code").asText(message)), cut(message));
+      JsonNode error = json();
+      String message = error.path("message").asText(error.asText());
+      throw new HttpError(status, cut(error.path("code").asText(message)), cut(message));
     }
   }
 
@@ -208,7 +205,7 @@ final class Nodes {
     }
 
     /** Returns these responses, or throws the first error if there are none. */
-    Gathered<A> orRejection() {
+    Gathered<A> orThrow() {
       if (answers.isEmpty() && !problems.isEmpty()) {
         throw new HttpError(502, "NODE_ERROR", problems.get(0).message());
       }
@@ -417,10 +414,10 @@ final class Nodes {
    * if the store is shared.
    */
   List<Node> of(String topic) {
-    Set<String> holders = holders(topic);
+    Set<String> names = namesWith(topic);
     List<Node> nodes =
         all().stream()
-            .filter(node -> holders.contains(node.name()) || !hasOwnTopics(node))
+            .filter(node -> names.contains(node.name()) || !hasOwnTopics(node))
             .filter(node -> hasOwnTopics(node) || node.equals(self()))
             .toList();
     // This node gives the best error for an invalid name.
@@ -451,7 +448,7 @@ final class Nodes {
   }
 
   /** The names of the nodes that have a topic, or a part of it. */
-  Set<String> holders(String topic) {
+  Set<String> namesWith(String topic) {
     return place
         .directory()
         .lookup(topic)
@@ -524,8 +521,7 @@ final class Nodes {
 
   /** GETs an nsqd API endpoint; an error response fails the stage. */
   CompletionStage<JsonNode> get(Node node, ConsoleUser user, String target) {
-    return ask(node, user, "GET", target, SHORT_TIMEOUT)
-        .thenApply(reply -> reply.orRejection().json());
+    return ask(node, user, "GET", target, SHORT_TIMEOUT).thenApply(reply -> reply.orThrow().json());
   }
 
   /** GETs an endpoint from several nodes; the stage never fails. */
@@ -542,11 +538,11 @@ final class Nodes {
     for (Node next : of.subList(1, of.size())) {
       answer =
           answer.exceptionallyCompose(
-              rejection ->
+              error ->
                   getNaming(next, user, target)
                       .exceptionallyCompose(
                           other ->
-                              CompletableFuture.failedStage(isSilence(other) ? other : rejection)));
+                              CompletableFuture.failedStage(isSilence(other) ? other : error)));
     }
     return answer;
   }
@@ -782,12 +778,13 @@ final class Nodes {
   }
 
   private static HttpError reason(Throwable failure, Duration timeout) {
+    if (failure instanceof HttpTimeoutException || failure instanceof TimeoutException) {
+      return new HttpError(502, SILENT, "no response within " + timeout.toSeconds() + " s");
+    }
     String text =
-        failure instanceof HttpTimeoutException || failure instanceof TimeoutException
-            ? "no response within " + timeout.toSeconds() + " s"
-            : failure instanceof ConnectException
-                ? "connection refused"
-                : "cannot be reached: " + failure.getMessage();
+        failure instanceof ConnectException
+            ? "connection refused"
+            : "cannot be reached: " + failure.getMessage();
     return new HttpError(502, SILENT, cut(text));
   }
 

@@ -9,6 +9,7 @@ import akka.http.javadsl.model.RemoteAddress;
 import akka.http.javadsl.model.Uri;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.stats.Count;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.AddressRange;
 import io.herald.config.Endpoint;
 import io.herald.console.CounterPoller.Observation;
@@ -35,7 +36,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.response.Responses;
 import io.herald.http.route.QueryParameters;
-import io.herald.lookup.registry.LookupRegistry;
+import io.herald.lookup.registry.Directory.NodeResponse;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -132,7 +133,7 @@ record NsqadminApi(
     }
     Map<String, List<String>> inactive = new TreeMap<>();
     topics.stream()
-        .filter(topic -> nodes.holders(topic).isEmpty())
+        .filter(topic -> nodes.namesWith(topic).isEmpty())
         .forEach(
             topic ->
                 inactive.put(topic, NsqadminResponses.orNull(place.directory().channels(topic))));
@@ -155,7 +156,7 @@ record NsqadminApi(
       var unused = silentLookups(); // fails with a more specific error if no nsqlookupd responds
       throw new HttpError(502, UPSTREAM + "TOPIC_NOT_FOUND");
     }
-    return nodes.holders(topic);
+    return nodes.namesWith(topic);
   }
 
   private CompletionStage<Topic> topic(ConsoleUser user, String topic) {
@@ -198,7 +199,7 @@ record NsqadminApi(
       ConsoleUser user, Set<String> names, String query) {
     Map<String, String> hosts =
         place.directory().nodes().stream()
-            .map(LookupRegistry.NodeResponse::producer)
+            .map(NodeResponse::producer)
             .collect(Collectors.toMap(Nodes::name, ProducerInfo::hostname, (one, same) -> one));
     List<Node> asked = nodes.all().stream().filter(node -> names.contains(node.name())).toList();
     return nodes
@@ -241,7 +242,7 @@ record NsqadminApi(
   private List<ListedNode> listed(ConsoleUser user) {
     var unused = silentLookups(); // fails if no nsqlookupd responds
     String self = lookupAddresses().stream().findFirst().orElse("");
-    List<LookupRegistry.NodeResponse> listed = place.directory().nodes();
+    List<NodeResponse> listed = place.directory().nodes();
     Version newest =
         listed.stream()
             .map(each -> version(each.producer().version()))
@@ -374,7 +375,7 @@ record NsqadminApi(
    */
   private CompletionStage<Done> change(
       ConsoleUser user, String path, String topic, String channel) {
-    boolean isInactive = nodes.holders(topic).isEmpty();
+    boolean isInactive = nodes.namesWith(topic).isEmpty();
     return make(user, path, topic, channel.isEmpty() ? "" : "&channel=" + Paths.encode(channel))
         .handle(
             (outcome, failure) -> {
@@ -415,18 +416,18 @@ record NsqadminApi(
   private CompletionStage<Done> tombstone(ConsoleUser user, String name, JsonNode body) {
     String topic = validTopic(body);
     Node node = nodes.named(name);
-    List<Node> owners = nodes.hasOwnTopics(node) ? List.of(node) : List.of();
+    List<Node> topicNodes = nodes.hasOwnTopics(node) ? List.of(node) : List.of();
     String delete = "/topic/delete?topic=" + Paths.encode(topic);
     return make(user, "topic/tombstone", topic, "&node=" + Paths.encode(name))
         .thenCompose(
             done ->
                 nodes.gather(
                     user,
-                    owners,
-                    owner ->
+                    topicNodes,
+                    topicNode ->
                         nodes
-                            .ask(owner, user, "POST", delete, Nodes.LONG_TIMEOUT)
-                            .thenApply(Nodes.Reply::orRejection)))
+                            .ask(topicNode, user, "POST", delete, Timeouts.CLIENT_REQUEST)
+                            .thenApply(Nodes.Reply::orThrow)))
         .handle(
             (deleted, failure) -> {
               if (failure != null) {

@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * The console's login sessions. A browser holds only a random session ID, in a cookie that scripts
+ * The console's login sessions. A browser stores only a random session ID, in a cookie that scripts
  * cannot read. The token is stored here until the user logs out, the session times out, or the user
  * opens too many other sessions. Restarting the node ends all sessions. Thread-safe.
  */

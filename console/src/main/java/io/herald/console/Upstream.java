@@ -14,8 +14,6 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.Directory;
-import io.herald.lookup.registry.LookupRegistry.NodeResponse;
-import io.herald.lookup.registry.LookupRegistry.TopicResponse;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;

@@ -339,7 +339,7 @@ final class Views {
     user.memory().take((long) listed.size() * ROW_BYTES);
     return listed.stream()
         .filter(topic -> !seen.contains(topic) && user.maySee(topic))
-        .map(topic -> new Unseen(topic, holders(topic)))
+        .map(topic -> new Unseen(topic, possibleNodes(topic)))
         .filter(topic -> silent.containsAll(topic.nodes())) // the others are new
         .filter(
             topic ->
@@ -351,8 +351,8 @@ final class Views {
   /**
    * The nodes that have a topic. If the lookup service lists none, the topic may be on a lost node.
    */
-  private Set<String> holders(String topic) {
-    Set<String> known = nodes.holders(topic);
+  private Set<String> possibleNodes(String topic) {
+    Set<String> known = nodes.namesWith(topic);
     return known.isEmpty() && nodes.haveOwnTopics() ? lost() : known;
   }
 
@@ -459,10 +459,10 @@ final class Views {
 
   /** The problems that may hide part of a topic. */
   private List<Problem> of(String topic, List<Problem> problems) {
-    Set<String> holders = new HashSet<>(nodes.holders(topic));
-    nodes.of(topic).forEach(node -> holders.add(node.name()));
+    Set<String> names = new HashSet<>(nodes.namesWith(topic));
+    nodes.of(topic).forEach(node -> names.add(node.name()));
     return problems.stream()
-        .filter(each -> each.hasResponded() || holders.contains(each.node()))
+        .filter(each -> each.hasResponded() || names.contains(each.node()))
         .toList();
   }
 
@@ -474,12 +474,11 @@ final class Views {
         .findFirst()
         .map(
             first -> {
+              String verb = nodes.namesWith(topic).contains(first.node()) ? "is" : "may be";
               String text =
                   first.hasResponded()
                       ? "%s cannot be shown now; node %s reports: %s"
-                      : nodes.holders(topic).contains(first.node())
-                          ? "%s is on node %s, which is not responding: %s"
-                          : "%s may be on node %s, which is not responding: %s";
+                      : "%s " + verb + " on node %s, which is not responding: %s";
               return new HttpError(
                   502, Nodes.SILENT, text.formatted(name, first.node(), first.message()));
             });
@@ -487,10 +486,10 @@ final class Views {
 
   /** The error for a topic that no node reports, although nothing is known to hide it. */
   private HttpError missing(String topic) {
-    String holders = String.join(" or ", holders(topic));
-    if (nodes.topics().contains(topic) && !holders(topic).isEmpty()) {
+    String names = String.join(" or ", possibleNodes(topic));
+    if (nodes.topics().contains(topic) && !possibleNodes(topic).isEmpty()) {
       String text = "%s may be on node %s, which is not responding or has not loaded it yet";
-      return new HttpError(502, Nodes.SILENT, text.formatted(topic, holders));
+      return new HttpError(502, Nodes.SILENT, text.formatted(topic, names));
     }
     return new HttpError(404, "TOPIC_NOT_FOUND");
   }
@@ -624,7 +623,7 @@ final class Views {
     String path = query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
     return nodes
         .get(nodes.heralds(topic), user, path + user.rawQuery())
-        .thenApply(gathered -> new Settings(gathered.orRejection().byName(), gathered.problems()));
+        .thenApply(gathered -> new Settings(gathered.orThrow().byName(), gathered.problems()));
   }
 
   private record NodeList(
@@ -742,7 +741,7 @@ final class Views {
         .thenApply(
             gathered -> {
               ConnectionList all = new ConnectionList(0, List.of());
-              for (Map.Entry<Node, JsonNode> each : gathered.orRejection().answers().entrySet()) {
+              for (Map.Entry<Node, JsonNode> each : gathered.orThrow().answers().entrySet()) {
                 each.getValue().path("connections").forEach(each.getKey()::mark);
                 ConnectionList more =
                     HeraldJson.MAPPER.convertValue(each.getValue(), ConnectionList.class);
@@ -759,7 +758,7 @@ final class Views {
    *
    * @param total the number of retained actions that match the filter
    */
-  private record Audit(int total, List<Action> deeds, List<Problem> problems) {}
+  private record Audit(int total, List<Action> actions, List<Problem> problems) {}
 
   /** The latest changes on all nodes, newest first. */
   private CompletionStage<Audit> audit(ConsoleUser user, QueryParameters query) {
@@ -770,7 +769,7 @@ final class Views {
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     return nodes
         .get(nodes.heralds(), user, "/audit")
-        .thenApply(gathered -> audit(gathered.orRejection(), filter, offset));
+        .thenApply(gathered -> audit(gathered.orThrow(), filter, offset));
   }
 
   private Audit audit(Gathered<JsonNode> gathered, String filter, long offset) {
@@ -780,13 +779,13 @@ final class Views {
             .toList();
     Map<String, String> names = nodes.names();
     List<String> asked = gathered.answers().keySet().stream().map(Node::name).toList();
-    List<Action> deeds =
+    List<Action> actions =
         AuditTrail.of(all, !nodes.haveOwnTopics(), asked, node -> names.getOrDefault(node, node))
             .stream()
-            .filter(deed -> deed.text().toLowerCase(Locale.ROOT).contains(filter))
+            .filter(action -> action.text().toLowerCase(Locale.ROOT).contains(filter))
             .toList();
-    List<Action> page = deeds.stream().skip(offset).limit(ROWS_DEFAULT).toList();
-    return new Audit(deeds.size(), page, nodes.withAbsent(gathered.problems()));
+    List<Action> page = actions.stream().skip(offset).limit(ROWS_DEFAULT).toList();
+    return new Audit(actions.size(), page, nodes.withAbsent(gathered.problems()));
   }
 
   private CompletionStage<Finder.Found> find(ConsoleUser user, QueryParameters query) {

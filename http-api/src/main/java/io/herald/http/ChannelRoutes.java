@@ -99,7 +99,7 @@ record ChannelRoutes(Broker broker) {
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
             body ->
-                exchange.holding(
+                exchange.withMemory(
                     exchange.fanOutBytes(),
                     () ->
                         seek(

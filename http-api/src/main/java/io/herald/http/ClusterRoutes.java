@@ -101,7 +101,7 @@ final class ClusterRoutes {
       node.drainUntilEmpty();
     } else {
       throw HttpError.invalid(
-          "until: the only valid value is 'empty', which waits until no messages are" + " left");
+          "until: the only valid value is 'empty', which waits until no messages are left");
     }
     return completedFuture(Done.getInstance());
   }

@@ -115,7 +115,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     if (change.values().isEmpty()) {
       throw HttpError.invalid("no setting given; add NAME=VALUE");
     }
-    return rejectCircle(topic, channel.map(name -> Map.of(name, change.values())).orElse(Map.of()))
+    return rejectCycle(topic, channel.map(name -> Map.of(name, change.values())).orElse(Map.of()))
         .thenCompose(done -> broker.change(topic, change))
         .thenCompose(
             done ->
@@ -135,7 +135,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
   private CompletionStage<Declared> apply(Exchange exchange, byte[] body) {
     TopicName topic = exchange.topic();
     return exchange
-        .holding(DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body)))
+        .withMemory(DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body)))
         .thenApply(
             declared -> {
               exchange.remark(
@@ -146,7 +146,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
 
   private CompletionStage<Declared> apply(TopicName topic, DeclarationBody wanted) {
     int partitions = initialPartitions(wanted);
-    return rejectCircle(topic, wanted.channels())
+    return rejectCycle(topic, wanted.channels())
         .thenCompose(done -> ifExists(topic))
         .thenCompose(
             before ->
@@ -161,7 +161,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
   /** The topic checks this too, but by then a new topic would have too many partitions. */
   private static int initialPartitions(DeclarationBody wanted) {
     if (wanted.channels().values().stream().noneMatch(ConfigureRoutes::isAboutOrder)) {
-      return wanted.partitions(); // converting thousands of channels would hold up the HTTP thread
+      return wanted.partitions(); // converting thousands of channels would block the HTTP thread
     }
     DeclareTopic request = wanted.request();
     OrderingRules.requireOnePartition(request.channels(), wanted.partitions());
@@ -221,7 +221,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
         .thenApply(expanded -> new Declared(topic, changes, expanded.warnings()));
   }
 
-  private CompletionStage<Void> rejectCircle(
+  private CompletionStage<Void> rejectCycle(
       TopicName topic, Map<ChannelName, Map<String, String>> channels) {
     Map<ChannelName, String> targets = new TreeMap<>();
     channels.forEach((channel, values) -> targets.put(channel, values.get(DEAD_LETTER_TOPIC)));

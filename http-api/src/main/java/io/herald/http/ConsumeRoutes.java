@@ -24,6 +24,7 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -63,18 +64,12 @@ record ConsumeRoutes(Broker broker) {
   private static final int MESSAGES_DEFAULT = 10;
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(20);
 
-  /**
-   * The maximum wait time. It is shorter than the server's request-timeout, after which the client
-   * would not receive the messages.
-   */
-  private static final Duration WAIT_MAX = Duration.ofSeconds(50);
-
   /** By then, the probes of {@link ClientWatch} have detected a closed connection. */
   private static final Duration PROBE_TIME = ClientWatch.GRACE.multipliedBy(2);
 
   private static final int AGENT_LENGTH_MAX = 256;
 
-  /** A reason is copied for each holding. The channel shortens it further and marks the cut. */
+  /** A reason is copied for each recipient. The channel shortens it further and marks the cut. */
   private static final int REASON_LENGTH_MAX = 1024;
 
   private static final Duration SHORTEST = Duration.ofSeconds(1);
@@ -85,8 +80,8 @@ record ConsumeRoutes(Broker broker) {
    */
   private static final int BODY_BYTES_MAX = 64 << 10;
 
-  /** Heap for the broker request that each {@link Holding} needs, and for each ID in it. */
-  private static final long HOLDING_BYTES = 1200;
+  /** Heap for the broker request that each {@link Recipient} needs, and for each ID in it. */
+  private static final long RECIPIENT_BYTES = 1200;
 
   private static final long ID_BYTES = 64;
 
@@ -117,7 +112,7 @@ record ConsumeRoutes(Broker broker) {
       MessageResponse.Text body = MessageResponse.Text.of(message.body(), false);
       return new Message(
           MessageId.toString(message.id()),
-          MessageId.toString(message.id()) + MessageId.toString(message.holder()),
+          MessageId.toString(message.id()) + MessageId.toString(message.consumer()),
           Instant.ofEpochSecond(0, message.timestampNanos()),
           message.timestampNanos(),
           message.attempts(),
@@ -135,8 +130,8 @@ record ConsumeRoutes(Broker broker) {
    */
   record Outcome(TopicName topic, ChannelName channel, int done, List<String> notInFlight) {}
 
-  /** Messages that one request has received from one partition. */
-  private record Holding(int partition, long holder) {}
+  /** The HTTP consumer that has received messages from a partition. */
+  private record Recipient(int partition, long consumer) {}
 
   /**
    * Adds the routes.
@@ -162,9 +157,10 @@ record ConsumeRoutes(Broker broker) {
     ChannelName channel = exchange.channel();
     if (channel.isEphemeral()) {
       throw HttpError.invalid(
-          "channel: must not be ephemeral, because it would be deleted between" + " requests");
+          "channel: must not be ephemeral, because it would be deleted between requests");
     }
-    Duration wait = exchange.query().duration("wait", SHORTEST, WAIT_MAX).orElse(WAIT_DEFAULT);
+    Duration wait =
+        exchange.query().duration("wait", SHORTEST, Timeouts.LONG_POLL).orElse(WAIT_DEFAULT);
     return poll(exchange, topic, channel, wait, Signal.INPUT_ENDED)
         .exceptionallyCompose(
             failure ->
@@ -257,7 +253,7 @@ record ConsumeRoutes(Broker broker) {
     if (query.find("id").isEmpty()) {
       return settle(
           exchange,
-          (holder, ids) -> new FailMessages(channel, ids, holder, 0, delay, reason, isDenied));
+          (consumer, ids) -> new FailMessages(channel, ids, consumer, 0, delay, reason, isDenied));
     }
     reject(query, "receipt", "cannot be combined with id");
     reject(query, "delay", "cannot be combined with id; give it in the consumer's REQ");
@@ -266,9 +262,9 @@ record ConsumeRoutes(Broker broker) {
     return settle(
             topic,
             channel,
-            Map.of(new Holding(MessageId.partition(id.get(0)), FailMessages.TCP_CONSUMER), id),
-            (holder, ids) ->
-                new FailMessages(channel, ids, holder, timestamp, delay, reason, isDenied))
+            Map.of(new Recipient(MessageId.partition(id.get(0)), FailMessages.TCP_CONSUMER), id),
+            (consumer, ids) ->
+                new FailMessages(channel, ids, consumer, timestamp, delay, reason, isDenied))
         .thenApplyAsync(
             outcome -> ifAny(outcome, "this message is not in flight to a TCP consumer"),
             exchange.runtime().executor());
@@ -305,13 +301,14 @@ record ConsumeRoutes(Broker broker) {
   private CompletionStage<HttpResponse> settle(Exchange exchange, byte kind) {
     ChannelName channel = exchange.channel();
     long delay = delayMillis(exchange.query());
-    return settle(exchange, (holder, ids) -> new SettleMessages(channel, kind, ids, delay, holder));
+    return settle(
+        exchange, (consumer, ids) -> new SettleMessages(channel, kind, ids, delay, consumer));
   }
 
   /**
    * Settles the messages whose receipts are in the request.
    *
-   * @param requests creates the request for a holder and its IDs from one partition
+   * @param requests creates the request for a consumer and its IDs from one partition
    */
   private CompletionStage<HttpResponse> settle(
       Exchange exchange, BiFunction<Long, List<Long>, TopicRequest> requests) {
@@ -321,7 +318,7 @@ record ConsumeRoutes(Broker broker) {
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
             body -> // parsed twice, so that only the raw body is retained while waiting for memory
-            exchange.holding(
+            exchange.withMemory(
                     heapBytes(idsOf(exchange.query(), body)) + body.length,
                     () -> settle(topic, channel, idsOf(exchange.query(), body), requests)))
         .thenApplyAsync(
@@ -333,11 +330,11 @@ record ConsumeRoutes(Broker broker) {
   private CompletionStage<Outcome> settle(
       TopicName topic,
       ChannelName channel,
-      Map<Holding, List<Long>> idsByHolding,
+      Map<Recipient, List<Long>> idsByRecipient,
       BiFunction<Long, List<Long>, TopicRequest> requests) {
     List<CompletableFuture<List<Long>>> answers =
-        idsByHolding.entrySet().stream()
-            .map(held -> requests.apply(held.getKey().holder(), held.getValue()))
+        idsByRecipient.entrySet().stream()
+            .map(each -> requests.apply(each.getKey().consumer(), each.getValue()))
             .map(request -> broker.ask(topic, request))
             .map(
                 answered ->
@@ -351,12 +348,12 @@ record ConsumeRoutes(Broker broker) {
             failure -> {
               boolean isNothingDone =
                   answers.stream().allMatch(CompletableFuture::isCompletedExceptionally);
-              CompletionStage<Void> rejection = CompletableFuture.failedStage(failure);
-              return isNothingDone ? rejection : BrokerException.afterStoring(rejection);
+              CompletionStage<Void> failed = CompletableFuture.failedStage(failure);
+              return isNothingDone ? failed : BrokerException.afterStoring(failed);
             })
         .thenApply(
             answered -> {
-              int asked = idsByHolding.values().stream().mapToInt(List::size).sum();
+              int asked = idsByRecipient.values().stream().mapToInt(List::size).sum();
               List<String> failed =
                   answers.stream()
                       .flatMap(answer -> answer.join().stream())
@@ -376,13 +373,13 @@ record ConsumeRoutes(Broker broker) {
     return outcome.notInFlight().isEmpty() ? ok : ok.addAttribute(Responses.REJECTION, late);
   }
 
-  private static long heapBytes(Map<Holding, List<Long>> ids) {
-    return ids.values().stream().mapToLong(held -> HOLDING_BYTES + ID_BYTES * held.size()).sum();
+  private static long heapBytes(Map<Recipient, List<Long>> ids) {
+    return ids.values().stream().mapToLong(each -> RECIPIENT_BYTES + ID_BYTES * each.size()).sum();
   }
 
   /** The message IDs from the receipts in the query and the body. */
-  private static Map<Holding, List<Long>> idsOf(QueryParameters query, byte[] body) {
-    Map<Holding, List<Long>> ids = new HashMap<>();
+  private static Map<Recipient, List<Long>> idsOf(QueryParameters query, byte[] body) {
+    Map<Recipient, List<Long>> ids = new HashMap<>();
     Stream.concat(
             query.all("receipt").stream(), Stream.of(new String(body, StandardCharsets.UTF_8)))
         .flatMap(text -> Stream.of(text.split("[\\s,]+")))
@@ -396,16 +393,15 @@ record ConsumeRoutes(Broker broker) {
     return ids;
   }
 
-  private static void add(String receipt, Map<Holding, List<Long>> ids) {
+  private static void add(String receipt, Map<Recipient, List<Long>> ids) {
     int half = Math.min(receipt.length(), MessageId.LENGTH);
     long id = QueryParameters.id(receipt.substring(0, half));
-    long holder = QueryParameters.id(receipt.substring(half));
-    if (id == MessageId.NONE || holder == MessageId.NONE) {
+    long consumer = QueryParameters.id(receipt.substring(half));
+    if (id == MessageId.NONE || consumer == MessageId.NONE) {
       throw HttpError.invalid(
-          "receipt: must be the 32 hex digits that /channel/receive returned with the"
-              + " message");
+          "receipt: must be the 32 hex digits that /channel/receive returned with the message");
     }
-    ids.computeIfAbsent(new Holding(MessageId.partition(id), holder), any -> new ArrayList<>())
+    ids.computeIfAbsent(new Recipient(MessageId.partition(id), consumer), any -> new ArrayList<>())
         .add(id);
   }
 }

@@ -77,7 +77,7 @@ record DeadLetterRoutes(Broker broker) {
     DeadLetterScan scan = scan(exchange, filter(query));
     boolean isDryRun = query.isTrue("dry_run");
     return exchange
-        .holding(
+        .withMemory(
             REDRIVE_BYTES,
             () ->
                 new Redrive(broker, topic, channel, limit, isDryRun)

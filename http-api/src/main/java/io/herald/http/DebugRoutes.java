@@ -5,6 +5,7 @@ import static io.herald.http.route.Access.ADMIN_NODE;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -122,9 +123,6 @@ final class DebugRoutes {
 
   /** /debug/pprof/profile?seconds=N: records the JVM for N seconds with Java Flight Recorder. */
   private record FlightRecording(HttpRuntime runtime, AtomicBoolean busy) {
-    /** The maximum recording time, which is shorter than the server's request-timeout. */
-    private static final int SECONDS_MAX = 50;
-
     private static final int SECONDS_DEFAULT = 30;
     private static final long BYTES_MAX = Math.min(64L << 20, HeapBudget.CLIENTS.bytesMax() / 4);
 
@@ -167,7 +165,7 @@ final class DebugRoutes {
     private static Duration length(String seconds) {
       try {
         int asked = seconds.isEmpty() ? SECONDS_DEFAULT : Integer.parseInt(seconds);
-        return Duration.ofSeconds(Math.max(1, Math.min(asked, SECONDS_MAX)));
+        return Duration.ofSeconds(Math.max(1, Math.min(asked, Timeouts.LONG_POLL.toSeconds())));
       } catch (NumberFormatException notANumber) {
         throw new HttpError(400, "INVALID_SECONDS");
       }

@@ -22,7 +22,7 @@ import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.MessageQuery;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
-import io.herald.broker.inspect.PeekChannel.PeekState;
+import io.herald.broker.inspect.PeekState;
 import io.herald.broker.inspect.ReadHistory;
 import io.herald.broker.inspect.ReadHistory.HistoryPart;
 import io.herald.broker.inspect.SearchMessages;
@@ -44,6 +44,7 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.text.JsonPath;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -91,9 +92,6 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
   private static final int KEYS_LIMIT_DEFAULT = 20;
   private static final int PARTITION_MAX = MessageId.OVERFLOW_PARTITION;
   private static final int TEXT_MAX = 4096;
-
-  /** How long a consistency check may spend on the archive, for all topics together. */
-  private static final long VERIFY_ARCHIVE_MILLIS = 30_000;
 
   private static final long LISTING_MILLIS = 2_000;
 
@@ -187,8 +185,8 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
   private CompletionStage<ConsistencyReport> verify(List<TopicName> topics) {
     CompletionStage<List<OfTopic<PartitionMessageCounts>>> counts =
         CompletableFuture.completedFuture(new ArrayList<>());
-    long deadline = NodeClock.monotonicMillis() + VERIFY_ARCHIVE_MILLIS;
-    for (int n = 0; n < topics.size(); n++) { // sequentially, so that other topics are not held up
+    long deadline = NodeClock.monotonicMillis() + Timeouts.HTTP_STEP.toMillis();
+    for (int n = 0; n < topics.size(); n++) { // sequentially, so that other topics are not delayed
       TopicName topic = topics.get(n);
       int left = topics.size() - n;
       counts =
@@ -214,7 +212,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
   private static CheckConsistency checkUntil(long deadlineMillis, int topicsLeft) {
     long remaining = Math.max(1, deadlineMillis - NodeClock.monotonicMillis());
     long share = Math.max(remaining / topicsLeft, Math.min(remaining, LISTING_MILLIS));
-    return new CheckConsistency(Math.min(share, CheckConsistency.ARCHIVE_MILLIS_MAX));
+    return new CheckConsistency(Math.min(share, Timeouts.ARCHIVE_WAIT.toMillis()));
   }
 
   /** With {@code start=true}, starts a replica comparison unless one is in progress. */
@@ -445,8 +443,8 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
       case "gave_up" -> Optional.of(PeekState.GAVE_UP);
       default ->
           throw HttpError.invalid(
-              "state: must be one of ready, inflight, deferred, waiting_for_key, blocked, dead,"
-                  + " gave_up");
+              "state: must be one of ready, inflight, deferred,"
+                  + " waiting_for_key, blocked, dead, gave_up");
     };
   }
 

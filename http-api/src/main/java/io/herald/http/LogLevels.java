@@ -171,9 +171,10 @@ public final class LogLevels {
   }
 
   private static LogLevel ofLogback(Level level) {
-    return level.equals(Level.OFF)
-        ? LogLevel.FATAL
-        : level.isGreaterOrEqual(Level.INFO) ? LogLevel.valueOf(level.levelStr) : LogLevel.DEBUG;
+    if (level.equals(Level.OFF)) {
+      return LogLevel.FATAL;
+    }
+    return level.isGreaterOrEqual(Level.INFO) ? LogLevel.valueOf(level.levelStr) : LogLevel.DEBUG;
   }
 
   private static Level toLogback(LogLevel level) {

@@ -28,6 +28,9 @@ import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import io.herald.lookup.registry.Directory.DebugResponse;
+import io.herald.lookup.registry.Directory.NodeResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.PartitionMap;
 import io.herald.lookup.registry.ProducerInfo;
@@ -113,7 +116,7 @@ public final class LookupRoutes extends RouteTable {
     if (exchange.query().flag("metainfo", false)) {
       return findPartitions(exchange, topic);
     }
-    CompletionStage<Optional<LookupRegistry.TopicResponse>> found =
+    CompletionStage<Optional<TopicResponse>> found =
         isToPublish(exchange)
             ? lookup.whereToPublish(topic)
             : lookup.whereToConsume(topic, exchange.query().flag("standby", false));
@@ -125,7 +128,7 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /** After a restart of all nodes, a topic that is not listed yet must not look deleted. */
-  private void requireStartedUnlessListed(Optional<LookupRegistry.TopicResponse> found) {
+  private void requireStartedUnlessListed(Optional<TopicResponse> found) {
     if (found.filter(topic -> !topic.producers().isEmpty()).isEmpty() && lookup.isStarting()) {
       throw new HttpError(503, "NOT_AVAILABLE - this node is starting");
     }
@@ -144,7 +147,8 @@ public final class LookupRoutes extends RouteTable {
               requireStartedUnlessListed(found.map(PartitionMap::topic));
               PartitionMap map = found.orElseThrow(LookupRoutes::noTopic);
               if (!map.isReliable()) {
-                throw new HttpError(503, "NOT_AVAILABLE - a node of the topic does not respond");
+                throw new HttpError(
+                    503, "NOT_AVAILABLE - a node that has the topic is not responding");
               }
               PartitionMap shown = only < 0 ? map : map.only(only);
               Meta meta = new Meta(map.keyPartitions(), true, map.isOrdered());
@@ -154,9 +158,7 @@ public final class LookupRoutes extends RouteTable {
 
   /** The lookup response for Youzan's clients, which connect to one node for each partition. */
   private record WithPartitions(
-      @JsonUnwrapped LookupRegistry.TopicResponse topic,
-      Map<Integer, ProducerInfo> partitions,
-      Meta meta) {}
+      @JsonUnwrapped TopicResponse topic, Map<Integer, ProducerInfo> partitions, Meta meta) {}
 
   private record Meta(int partitionNum, boolean extendSupport, boolean ordered) {}
 
@@ -174,7 +176,7 @@ public final class LookupRoutes extends RouteTable {
   /** A producer; nsqadmin requires both lists to have the same length. */
   private record Node(
       @JsonUnwrapped ProducerInfo producer, List<Boolean> tombstones, List<String> topics) {
-    static Node of(LookupRegistry.NodeResponse node, Predicate<String> isShown) {
+    static Node of(NodeResponse node, Predicate<String> isShown) {
       List<Boolean> tombstones = new ArrayList<>();
       for (int i = 0; i < node.topics().size(); i++) {
         if (isShown.test(node.topics().get(i))) {
@@ -190,8 +192,7 @@ public final class LookupRoutes extends RouteTable {
    * publishers use it to find nodes.
    */
   private Object nodes(Exchange exchange) {
-    List<LookupRegistry.NodeResponse> nodes =
-        isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();
+    List<NodeResponse> nodes = isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     Predicate<String> isShown = topic -> caller.may(Role.READ) && caller.mayUse(topic);
     return Map.of("producers", nodes.stream().map(node -> Node.of(node, isShown)).toList());
@@ -205,7 +206,7 @@ public final class LookupRoutes extends RouteTable {
               json.writeStartObject();
               for (var rows : lookup.debug().entrySet()) {
                 json.writeArrayFieldStart(rows.getKey());
-                for (LookupRegistry.DebugResponse row : rows.getValue()) {
+                for (DebugResponse row : rows.getValue()) {
                   json.writeObject(debug(row));
                 }
                 json.writeEndArray();
@@ -215,7 +216,7 @@ public final class LookupRoutes extends RouteTable {
   }
 
   /** Converts a row to a map with its keys in alphabetical order, as Go serializes it. */
-  private static Map<String, Object> debug(LookupRegistry.DebugResponse row) {
+  private static Map<String, Object> debug(DebugResponse row) {
     Map<String, Object> fields =
         HeraldJson.MAPPER.convertValue(
             row.producer(), new TypeReference<TreeMap<String, Object>>() {});

@@ -71,7 +71,7 @@ record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail
         view.limited().stream().filter(it -> isWanted.test(it.name())).toList();
     long bytes = MetricsPage.heapBytes(detail, topics);
     String accept = exchange.request().getHeader("accept").map(each -> each.value()).orElse("");
-    return exchange.holding(
+    return exchange.withMemory(
         bytes > SMALL_PAGE_BYTES ? bytes : 0,
         () -> {
           MetricsPage page = new MetricsPage(accept, detail, topics, view.channel(), node);

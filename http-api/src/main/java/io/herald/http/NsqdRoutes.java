@@ -95,9 +95,8 @@ public final class NsqdRoutes implements HttpSite {
 
   private static final String INVALID_TOPIC = "INVALID_TOPIC";
   private static final String TOPIC_IS_SHARED =
-      "all nodes share this topic, so it cannot be removed from just the"
-          + " tombstoned node; to delete it everywhere, delete it on the lookup port"
-          + " first";
+      "all nodes share this topic, so it cannot be removed from just the tombstoned node;"
+          + " to delete it everywhere, delete it on the lookup port first";
 
   private final HttpRuntime runtime;
   private final Broker broker;
@@ -135,48 +134,12 @@ public final class NsqdRoutes implements HttpSite {
 
   private RouteTable routes(
       HttpGate gate, LoadedSettings settings, Nsqlookupds lookupds, NodeStatus status) {
-    PublishRoutes publish = new PublishRoutes(runtime, broker, this.settings);
-
-    MetricsRoute metrics =
-        new MetricsRoute(
-            broker,
-            new NodeMetrics(broker, status::cluster),
-            settings.settings().http().metricsDetail());
-    ConfigRoutes config = new ConfigRoutes(settings, lookupds, node);
     RouteTable routes =
-        new RouteTable(runtime, gate, this::fanOutBytes)
-            .describedBy(ApiDescription.NSQD)
-            .addNow("GET", "/info", READ_ANY, exchange -> info())
-            .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
-            .addOwn("GET", "/diagnosis", READ_OWN_TOPICS, this::diagnose)
-            .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
-            .addOwn("GET", "/metrics", READ_TOPIC, metrics::metrics)
-            .addReading("POST", "/pub", PUBLISH, publish::pub)
-            .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
-            .addReading("POST", "/mpub", PUBLISH, publish::mpub)
-            .addReading(
-                "POST", "/v1/logs", PUBLISH, new OtlpRoute(runtime, broker, this.settings)::logs)
-            .add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic)
-            .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
-            .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(this::deleteTopic))
-            .add(
-                "POST",
-                "/topic/empty",
-                ADMIN_TOPIC,
-                exchange -> broker.change(exchange.topic(INVALID_TOPIC), new EmptyTopic()))
-            .add("POST", "/topic/pause", ADMIN_TOPIC, pauseTopic(true))
-            .add("POST", "/topic/unpause", ADMIN_TOPIC, pauseTopic(false))
-            .add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel)
-            .add("POST", "/channel/empty", ADMIN_TOPIC, onChannel(EmptyChannel::new))
-            .add("POST", "/channel/pause", ADMIN_TOPIC, pauseChannel(true))
-            .add("POST", "/channel/unpause", ADMIN_TOPIC, pauseChannel(false))
-            .addOwn("GET", "/audit", READ_NODE, NsqdRoutes::audit)
-            .addOwn("GET", "/backup", ADMIN_NODE, exchange -> backup(exchange, status))
-            .add("GET", "/config/:", READ_NODE, config::config)
-            .addReading("PUT", "/config/:", ADMIN_NODE, config::config)
-            .addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan)
-            .addNow("PUT", "/debug/setblockrate", ADMIN_NODE, DebugRoutes::setBlockRate)
-            .addNow("POST", "/debug/freememory", ADMIN_NODE, DebugRoutes::freeMemory);
+        new RouteTable(runtime, gate, this::fanOutBytes).describedBy(ApiDescription.NSQD);
+    addMonitoringTo(routes, status, settings);
+    addPublishingTo(routes);
+    addTopicChangesTo(routes);
+    addNodeAdminTo(routes, status, new ConfigRoutes(settings, lookupds, node));
     Function<Exchange, Broker> brokers = CallerBroker.of(broker);
     ChannelRoutes.addTo(routes, brokers);
     DeadLetterRoutes.addTo(routes, brokers);
@@ -191,6 +154,55 @@ public final class NsqdRoutes implements HttpSite {
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
     return routes;
+  }
+
+  private void addMonitoringTo(RouteTable routes, NodeStatus status, LoadedSettings loaded) {
+    NodeMetrics ofNode = new NodeMetrics(broker, status::cluster);
+    var metrics = new MetricsRoute(broker, ofNode, loaded.settings().http().metricsDetail());
+    routes
+        .addNow("GET", "/info", READ_ANY, exchange -> info())
+        .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
+        .addOwn("GET", "/diagnosis", READ_OWN_TOPICS, this::diagnose)
+        .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
+        .addOwn("GET", "/metrics", READ_TOPIC, metrics::metrics);
+  }
+
+  private void addPublishingTo(RouteTable routes) {
+    PublishRoutes publish = new PublishRoutes(runtime, broker, settings);
+    routes
+        .addReading("POST", "/pub", PUBLISH, publish::pub)
+        .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
+        .addReading("POST", "/mpub", PUBLISH, publish::mpub)
+        .addReading("POST", "/v1/logs", PUBLISH, new OtlpRoute(runtime, broker, settings)::logs);
+  }
+
+  private void addTopicChangesTo(RouteTable routes) {
+    routes
+        .add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic)
+        .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
+        .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(this::deleteTopic))
+        .add(
+            "POST",
+            "/topic/empty",
+            ADMIN_TOPIC,
+            exchange -> broker.change(exchange.topic(INVALID_TOPIC), new EmptyTopic()))
+        .add("POST", "/topic/pause", ADMIN_TOPIC, pauseTopic(true))
+        .add("POST", "/topic/unpause", ADMIN_TOPIC, pauseTopic(false))
+        .add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel)
+        .add("POST", "/channel/empty", ADMIN_TOPIC, onChannel(EmptyChannel::new))
+        .add("POST", "/channel/pause", ADMIN_TOPIC, pauseChannel(true))
+        .add("POST", "/channel/unpause", ADMIN_TOPIC, pauseChannel(false));
+  }
+
+  private void addNodeAdminTo(RouteTable routes, NodeStatus status, ConfigRoutes config) {
+    routes
+        .addOwn("GET", "/audit", READ_NODE, NsqdRoutes::audit)
+        .addOwn("GET", "/backup", ADMIN_NODE, exchange -> backup(exchange, status))
+        .add("GET", "/config/:", READ_NODE, config::config)
+        .addReading("PUT", "/config/:", ADMIN_NODE, config::config)
+        .addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan)
+        .addNow("PUT", "/debug/setblockrate", ADMIN_NODE, DebugRoutes::setBlockRate)
+        .addNow("POST", "/debug/freememory", ADMIN_NODE, DebugRoutes::freeMemory);
   }
 
   /** Whether publishers may also use other nodes, even if no topic is on them yet. */
@@ -403,16 +415,15 @@ public final class NsqdRoutes implements HttpSite {
   private CompletionStage<Done> deleted(
       CompletionStage<Done> deletion, Registration subject, String notFound) {
     return deletion.exceptionallyCompose(
-        failure ->
-            !HttpError.of(failure).code().equals(notFound)
-                ? deletion
-                : lookup
-                    .refresh(subject.topic())
-                    .thenCompose(
-                        fresh ->
-                            lookup.isJustDeleted(subject)
-                                ? CompletableFuture.completedFuture(Done.getInstance())
-                                : deletion));
+        failure -> {
+          if (!HttpError.of(failure).code().equals(notFound)) {
+            return deletion;
+          }
+          CompletionStage<Done> done = CompletableFuture.completedFuture(Done.getInstance());
+          return lookup
+              .refresh(subject.topic())
+              .thenCompose(fresh -> lookup.isJustDeleted(subject) ? done : deletion);
+        });
   }
 
   private CompletionStage<Expanded> expandTopic(Exchange exchange) {

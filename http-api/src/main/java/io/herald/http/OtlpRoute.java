@@ -178,7 +178,7 @@ final class OtlpRoute {
           decoder.execute(this::proceed);
         }
       } catch (IOException malformed) {
-        String before = stored.isEmpty() ? "" : "; the records before that are stored";
+        String before = stored.isEmpty() ? "" : "; the records before the error are stored";
         ended.completeExceptionally(
             new HttpError(
                 400, "BAD_BODY", "not an OTLP logs request: " + malformed.getMessage() + before));
@@ -272,12 +272,12 @@ final class OtlpRoute {
       if (firstId != MessageId.NONE) {
         ok = ok.addHeader(RawHeader.create("Herald-Message-Id", MessageId.toString(firstId)));
       }
-      return warning.isEmpty()
-          ? ok
-          : ok.addAttribute(
-                  Responses.REJECTION,
-                  new HttpError(messages.isTooLarge() ? 413 : 400, "BAD_BODY", warning))
-              .addAttribute(Responses.TOPIC, topic.value());
+      if (warning.isEmpty()) {
+        return ok;
+      }
+      HttpError error = new HttpError(messages.isTooLarge() ? 413 : 400, "BAD_BODY", warning);
+      return ok.addAttribute(Responses.REJECTION, error)
+          .addAttribute(Responses.TOPIC, topic.value());
     }
 
     /** Records what is stored, and returns the error. */

@@ -289,20 +289,21 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     Options options = options(exchange);
     boolean isEvents = EventBinding.isBatch(exchange.request());
     boolean binary = exchange.query().flag("binary", false);
-    long heldMax = MessageIntake.ATOMIC_BYTES + MessageIntake.PIECE_BYTES;
-    long held = isEvents || binary || exchange.isCompressed() ? bytes : Math.min(bytes, heldMax);
+    long bufferedMax = MessageIntake.ATOMIC_BYTES + MessageIntake.PIECE_BYTES;
+    long buffered =
+        isEvents || binary || exchange.isCompressed() ? bytes : Math.min(bytes, bufferedMax);
     return spend(
         exchange,
-        held,
+        buffered,
         ClientMemory.weighted(
-            held / (isEvents ? EXPECTED_EVENT_BYTES : EXPECTED_MESSAGE_BYTES), isEvents),
+            buffered / (isEvents ? EXPECTED_EVENT_BYTES : EXPECTED_MESSAGE_BYTES), isEvents),
         reservation -> {
           MessageIntake intake =
               new MessageIntake(
                   exchange,
                   topic,
                   options,
-                  splitter(options, isEvents, binary, skips, held),
+                  splitter(options, isEvents, binary, skips, buffered),
                   reservation);
           return exchange
               .read(limits.maxBodySize(), extraBytes, tooBig, intake::accept)
@@ -356,10 +357,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
           .map(PublishRoutes::answer)
           .orElseGet(() -> Responses.text(OK));
     }
-    HttpResponse rejected = Responses.error(HttpError.of(failure));
+    HttpResponse failed = Responses.error(HttpError.of(failure));
     return intake.published == 0 || intake.isReordered
-        ? rejected
-        : rejected.addHeader(RawHeader.create("Herald-Published", Long.toString(intake.published)));
+        ? failed
+        : failed.addHeader(RawHeader.create("Herald-Published", Long.toString(intake.published)));
   }
 
   private long deferMillis(QueryParameters query) {
@@ -400,7 +401,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private long bodyBytes;
     private long published;
     private Published first; // null = nothing published yet
-    private HttpError rejection;
+    private HttpError error;
     private boolean isReordered; // the published messages may not be the first ones
 
     MessageIntake(
@@ -419,7 +420,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
     /** Consumes a chunk of the body; after an error, the rest is discarded. */
     CompletionStage<Done> accept(ByteString chunk) {
-      if (rejection != null) {
+      if (error != null) {
         return DONE;
       }
       byte[] bytes = chunk.toArrayUnsafe();
@@ -434,14 +435,14 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
         rejectTooLarge();
 
       } catch (HttpError broken) {
-        rejection = broken;
+        error = broken;
         return DONE;
       }
       int limit = published == 0 ? ATOMIC_BYTES : PIECE_BYTES;
       return reserve()
           .thenCompose(
               done ->
-                  rejection == null
+                  error == null
                           && splitter instanceof MessageSplitter.Lines
                           && splitter.messages.closedBytes() > limit
                       ? publish(splitter.messages.take())
@@ -452,8 +453,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     private CompletionStage<Done> reserve() {
       BodyBuffer messages = splitter.messages;
       long read = (long) messages.closedBytes() + messages.openBytes();
-      long held = read + (long) headerBytes * messages.count() + splitter.headerBytes;
-      if (reservation.covers(ClientMemory.ofPublish(held, weightedCount()))) {
+      long buffered = read + (long) headerBytes * messages.count() + splitter.headerBytes;
+      if (reservation.covers(ClientMemory.ofPublish(buffered, weightedCount()))) {
         return DONE;
       }
       long rest = Math.max(0, exchange.bodyBytes().orElse(limits.maxBodySize()) - bodyBytes);
@@ -462,33 +463,34 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       double scale = (double) total / Math.max(1, read);
       return exchange
           .grow(
-              ClientMemory.ofPublish((long) (scale * held), (long) (scale * weightedCount())), held)
+              ClientMemory.ofPublish((long) (scale * buffered), (long) (scale * weightedCount())),
+              buffered)
           .exceptionally(
               failure -> {
-                rejection = HttpError.of(failure);
+                error = HttpError.of(failure);
                 return Done.getInstance();
               });
     }
 
     /** Ends the body: publishes the rest, or fails with the earlier error. */
     CompletionStage<Done> finish() {
-      if (rejection == null) {
+      if (error == null) {
         try {
           splitter.end();
           rejectTooLarge();
         } catch (HttpError early) {
-          rejection = early;
+          error = early;
         }
       }
       boolean whole = published == 0 && splitter.messages.closedBytes() <= ATOMIC_BYTES;
-      CompletionStage<Done> rest =
-          rejection != null
-              ? DONE
-              : splitter instanceof MessageSplitter.Events events && !events.keys.isEmpty()
-                  ? publishEvents(events, whole)
-                  : publishRest(splitter.messages.take(), whole);
-      return rest.thenCompose(
-          done -> rejection == null ? DONE : CompletableFuture.failedStage(rejection));
+      CompletionStage<Done> rest = DONE;
+      if (error == null) {
+        rest =
+            splitter instanceof MessageSplitter.Events events && !events.keys.isEmpty()
+                ? publishEvents(events, whole)
+                : publishRest(splitter.messages.take(), whole);
+      }
+      return rest.thenCompose(done -> error == null ? DONE : CompletableFuture.failedStage(error));
     }
 
     private long weightedCount() {
@@ -568,9 +570,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
                   done -> {
                     options = ofPart(ofRequest, key, events, part);
                     first = part.get(0) == 0 ? null : first; // the response has this part's ID
-                    return rejection != null
-                        ? DONE
-                        : publish(part.stream().map(bodies::get).toList());
+                    return error != null ? DONE : publish(part.stream().map(bodies::get).toList());
                   });
         }
       }
@@ -622,7 +622,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       List<byte[]> others = messages.subList(end, messages.size());
       return publish(messages.subList(0, end))
           .thenCompose(
-              done -> rejection != null || others.isEmpty() ? DONE : publishRest(others, false));
+              done -> error != null || others.isEmpty() ? DONE : publishRest(others, false));
     }
 
     private CompletionStage<Done> publish(List<byte[]> messages) {
@@ -636,7 +636,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
               first = first == null ? stored : first;
               published += messages.size();
             } else {
-              rejection = HttpError.of(failure);
+              error = HttpError.of(failure);
             }
             return Done.getInstance();
           },

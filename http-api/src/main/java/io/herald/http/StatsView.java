@@ -266,8 +266,7 @@ record StatsView(
       List<ClientStats> clients = List.copyOf(channel.clients());
       json.writeStringField("channel_name", channel.name().value());
       long depth = channel.total(DEPTH);
-      long blocked =
-          Math.min(depth, channel.total(BLOCKED_DEPTH)); // they are not updated atomically
+      long blocked = Math.min(depth, channel.total(BLOCKED_DEPTH)); // not updated atomically
       json.writeNumberField(DEPTH.field(), depth - blocked);
       json.writeNumberField("backend_depth", Math.max(0, channel.backendDepth() - blocked));
       write(channel, IN_FLIGHT, DEFERRED, MESSAGES);
@@ -282,7 +281,12 @@ record StatsView(
           this::writeClient);
       json.writeBooleanField("paused", channel.paused());
       writeLatency("e2e_processing_latency", channel.latency());
-      // nsqd has none of these.
+      writeChannelExtensions(topic, channel, blocked);
+    }
+
+    /** Adds the fields of a channel that nsqd does not have. */
+    private void writeChannelExtensions(TopicStats topic, ChannelStats channel, long blocked)
+        throws IOException {
       write(channel, DROPPED, DEAD_LETTERED, EXPIRED, GAVE_UP, FINISHED, OLDEST);
       json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
       if (channel.partitions(Priority.LOW).findAny().isPresent()) {
@@ -516,9 +520,14 @@ record StatsView(
 
     /** Formats a duration as nsqd does: {@code 1.5ms}. */
     private static String formatLatency(long nanos) {
-      String unit = nanos > 1e9 ? "s" : nanos > 1e6 ? "ms" : nanos > 1e3 ? "us" : "ns";
-      double nanosEach = nanos > 1e9 ? 1e9 : nanos > 1e6 ? 1e6 : nanos > 1e3 ? 1e3 : 1;
-      return String.format(Locale.ROOT, "%.1f%s", nanos / nanosEach, unit);
+      if (nanos > 1e9) {
+        return String.format(Locale.ROOT, "%.1fs", nanos / 1e9);
+      } else if (nanos > 1e6) {
+        return String.format(Locale.ROOT, "%.1fms", nanos / 1e6);
+      } else if (nanos > 1e3) {
+        return String.format(Locale.ROOT, "%.1fus", nanos / 1e3);
+      }
+      return nanos + ".0ns";
     }
 
     private void writeProducers(List<ClientStats> producers) {
@@ -562,8 +571,8 @@ record StatsView(
     private static String describeConsumer(ClientStats client, String who, String connected) {
       return String.format(
           Locale.ROOT,
-          "[V2 %-21s] state: %d inflt: %-4d rdy: %-4d fin: %-8d re-q: %-8d msgs: %-8d connected:"
-              + " %s",
+          "[V2 %-21s] state: %d inflt: %-4d rdy: %-4d fin: %-8d"
+              + " re-q: %-8d msgs: %-8d connected: %s",
           who,
           client.phase().statsCode(),
           client.value(IN_FLIGHT),

@@ -6,9 +6,11 @@ import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Only backups that are still being sent count toward the limit. */
+@Tag("long")
 class BackupLimitTest {
   private static final String REST = " HTTP/1.1\r\nHost: localhost\r\n\r\n";
 

@@ -23,12 +23,12 @@ class ExpandingRequestsTest {
 
   private static final String RECEIPTS =
       IntStream.rangeClosed(1, 100)
-          .mapToObj(holder -> "%016x%016x".formatted(1, holder))
+          .mapToObj(consumer -> "%016x%016x".formatted(1, consumer))
           .collect(Collectors.joining(","));
 
   @ParameterizedTest
   @ValueSource(strings = {"finish", "requeue", "touch"})
-  void receiptsOfManyHoldersWaitForMemory(String change) throws Exception {
+  void receiptsOfManyConsumersWaitForMemory(String change) throws Exception {
     String target = "/channel/" + change + "?topic=t&channel=c";
     expectToWait(target, RECEIPTS);
     expectToWait(target + "&receipt=" + RECEIPTS, "");

@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -304,6 +305,7 @@ class FastPathTest {
   }
 
   @Test
+  @Tag("long")
   void aSlowBodyFallsBackToAkkaHttp() throws IOException {
     try (TestNode impatient =
             TestNode.start("--first-command-timeout=" + Await.shortTimeout().toMillis() + "ms");
@@ -317,6 +319,7 @@ class FastPathTest {
   }
 
   @Test
+  @Tag("long")
   void closesAnIdlePublisher() throws IOException {
     try (TestNode hasty =
             TestNode.configured(

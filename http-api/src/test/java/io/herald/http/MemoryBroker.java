@@ -121,9 +121,9 @@ final class MemoryBroker implements Broker {
     if (silent) {
       return new CompletableFuture<>();
     }
-    CompletableFuture<Published> held = gate.getAndSet(null);
-    if (held != null) {
-      return held;
+    CompletableFuture<Published> blocked = gate.getAndSet(null);
+    if (blocked != null) {
+      return blocked;
     }
     if (rejectPublish != null && publishes.size() >= publishesBeforeRejection) {
       return CompletableFuture.failedStage(rejectPublish);

@@ -164,7 +164,7 @@ class PublishTest {
   }
 
   @Test
-  void binaryMessagesMayHoldAnything() {
+  void binaryMessagesMayContainAnything() {
     byte[] body = binary("a\nb".getBytes(UTF_8), new byte[] {0, -1});
     Reply reply = http.send("POST", "/mpub?topic=t&binary=true", body);
 
@@ -311,7 +311,7 @@ class PublishTest {
       CompletableFuture<Published> first = new CompletableFuture<>();
       narrow.broker.gate.set(first);
       byte[] lines = lines(MIB);
-      CompletableFuture<Reply> held = sendLater(narrow, lines);
+      CompletableFuture<Reply> blocked = sendLater(narrow, lines);
       Await.until("the broker has the publish", () -> narrow.broker.gate.get() == null);
       CompletableFuture<Reply> waiting = sendLater(narrow, lines);
       CompletableFuture<Reply> behind = sendLater(narrow, lines);
@@ -322,7 +322,7 @@ class PublishTest {
       assertThat(narrow.broker.publishes).isEmpty();
 
       first.complete(new Published(1, false));
-      for (CompletableFuture<Reply> reply : List.of(held, waiting, behind)) {
+      for (CompletableFuture<Reply> reply : List.of(blocked, waiting, behind)) {
         assertThat(reply.get(Await.limitMillis(), TimeUnit.MILLISECONDS).text()).isEqualTo("OK");
       }
       assertThat(narrow.broker.publishes).hasSize(2);

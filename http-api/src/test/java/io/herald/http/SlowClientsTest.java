@@ -39,6 +39,7 @@ class SlowClientsTest {
   @TempDir private Path directory;
 
   @Test
+  @Tag("long")
   void aTricklingHeadTimesOut() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connect()) {
@@ -52,6 +53,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void hundredsOfSilentClientsLeaveNothingBehind() throws IOException {
     List<Socket> silent = new ArrayList<>();
     try (TestNode node = TestNode.start(impatient)) {
@@ -97,6 +99,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void aStalledHandshakeTimesOut() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags(impatient));
@@ -117,6 +120,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void aClientThatIsSilentAfterItsHandshakeTimesOut() throws IOException {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     try (TestNode node = TestNode.start(tls.flags(impatient))) {
@@ -138,6 +142,7 @@ class SlowClientsTest {
   }
 
   @Test
+  @Tag("long")
   void aTricklingBodyTimesOut() throws IOException {
     try (TestNode node = TestNode.start(impatient);
         Socket socket = node.probe().connectWith(PING)) {
@@ -217,9 +222,10 @@ class SlowClientsTest {
     }
   }
 
-  /** They used to hold the memory for their bodies for 30 s. */
+  /** They used to reserve the memory for their bodies for 30 s. */
   @Test
-  void halfSentPublishesDoNotHoldUpOthers() throws IOException {
+  @Tag("long")
+  void halfSentPublishesDoNotDelayOthers() throws IOException {
     String half =
         "POST /pub?topic=t HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab";
     try (TestNode node = TestNode.narrow("");

@@ -26,22 +26,16 @@ public final class LocalBackupPart implements Backup.Part {
   private final Replica replica;
   private final Checkpoint files;
 
-  /** The part of the store that is backed up. */
+  /** The local replica from which the backup reads. */
   public interface Replica {
     /** Blocks until the store contains all previously acknowledged writes. */
     void catchUp();
 
-    /**
-     * Fails if this node's replica may have lacked data at any time since the backup began on it.
-     */
+    /** Fails if this node's replica may have lacked data at any time during the backup. */
     default void checkIsComplete() throws IOException {}
   }
 
-  /**
-   * Creates an empty part.
-   *
-   * @param isWanted selects the persistence IDs to back up
-   */
+  /** Prepares a backup of the persistence IDs that {@code isWanted} selects. */
   public LocalBackupPart(EmbeddedStore store, Predicate<String> isWanted, Replica replica) {
     this.store = store;
     this.isWanted = isWanted;
@@ -85,12 +79,9 @@ public final class LocalBackupPart implements Backup.Part {
         .toList();
   }
 
-  /**
-   * Adds each partition's manifest with exactly the segments it lists. Retries if the manifest
-   * changes in the meantime.
-   */
+  /** Adds each partition's manifest and segments. Retries if the manifest changed meanwhile. */
   private void addPartitions() throws IOException {
-    Set<String> segments = new HashSet<>(); // includes segments that have since been deleted
+    Set<String> segments = new HashSet<>();
     Map<String, Long> manifests = new HashMap<>();
     ids().stream().filter(PartitionId::isManifest).forEach(id -> manifests.put(id, 0L));
     while (!manifests.isEmpty()) {

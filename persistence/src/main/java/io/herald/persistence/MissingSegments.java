@@ -18,9 +18,9 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * Finds segments that are listed in a manifest but have no log. Three kinds may legitimately lack a
- * log: a finished segment at the start of a partition whose deletion was interrupted, an archived
- * segment, and a segment that an operator has declared lost.
+ * Finds segments that are listed in a manifest but have no log. Three cases are not reported: the
+ * segment is archived, an operator has declared it lost, or its deletion was interrupted. The last
+ * case applies to fully consumed segments at the start of a partition.
  */
 public final class MissingSegments implements StoreCheck.Contents {
   private static final String MANIFEST = "manifest|";
@@ -87,7 +87,6 @@ public final class MissingSegments implements StoreCheck.Contents {
     return missing;
   }
 
-  /** The manifests that have been read. */
   public Map<PartitionId, ManifestState> manifests() {
     Map<PartitionId, ManifestState> all =
         new TreeMap<>(Comparator.comparing(PartitionId::manifestPersistenceId));

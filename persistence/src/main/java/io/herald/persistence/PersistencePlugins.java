@@ -18,7 +18,6 @@ public record PersistencePlugins(String journal, String snapshot, String query, 
     this(journal, snapshot, query, Integer.MAX_VALUE);
   }
 
-  /** The same plugins with a size limit, in bytes. */
   public PersistencePlugins limitedTo(int bytesMax) {
     return new PersistencePlugins(journal, snapshot, query, bytesMax);
   }

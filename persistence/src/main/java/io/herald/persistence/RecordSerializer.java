@@ -3,8 +3,8 @@ package io.herald.persistence;
 import akka.serialization.SerializerWithStringManifest;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import io.herald.persistence.fencing.FencedEvents;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
@@ -56,7 +56,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
   /** Stored with every record in the journal: never change it. */
   public static final int IDENTIFIER = 1_414_102;
 
-  /** The stored types. A sealed interface represents all its events. */
+  /** The stored types. Listing a sealed interface includes all events that implement it. */
   private static final List<Class<?>> STORED =
       List.of(
           TopicEvent.class,
@@ -165,9 +165,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
     private final Map<Type, Codec<?>> byType = new HashMap<>();
 
     /**
-     * Codecs for records.
-     *
-     * @param given codecs of types that are not records, or that have a more compact form
+     * {@code given} has handwritten codecs, for non-record types and for more compact encodings.
      */
     public RecordCodecs(Map<Class<?>, Codec<?>> given) {
       Codec<Long> number = new Codec<>((value, out) -> out.signed(value), VarintReader::signed, 0L);
@@ -185,11 +183,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
       byType.putAll(given);
     }
 
-    /**
-     * Returns the codec for a type.
-     *
-     * @throws IllegalArgumentException if there is no codec for the type or one of its components
-     */
+    /** Throws IllegalArgumentException if the type or one of its components has no codec. */
     @SuppressWarnings("unchecked") // byType maps each type to its own codec
     public Codec<Object> of(Type type) {
       Codec<?> known = byType.get(type);
@@ -277,7 +271,9 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
       }
 
-      /** The record with all components absent; null if such a record is not valid. */
+      /**
+       * The record whose components are all 0, false or empty; null if such a record is invalid.
+       */
       Object absent() {
         Object[] values = Arrays.stream(codecs).map(Codec::absent).toArray();
         if (Arrays.asList(values).contains(null)) {
@@ -337,10 +333,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
         }
       }
 
-      /**
-       * Converts a failure of a record's accessor or constructor to an unchecked exception. The
-       * cast is safe, because neither can throw a checked exception.
-       */
+      /** The cast is safe: record accessors and constructors throw no checked exceptions. */
       private static RuntimeException unchecked(Throwable failure) {
         if (failure instanceof Error error) {
           throw error;

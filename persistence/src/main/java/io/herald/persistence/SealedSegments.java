@@ -25,10 +25,7 @@ public final class SealedSegments implements Compressor.Policy {
   private static final String MANIFEST = "manifest|";
   private static final String SEGMENT = "segment|";
 
-  /**
-   * The delay before a sealed segment is compressed. Consumers that keep up finish it within this
-   * time, so it may be deleted instead.
-   */
+  /** The delay before compressing a sealed segment. Consumers may finish the segment meanwhile. */
   private static final Duration DELAY = Duration.ofSeconds(1);
 
   private final EmbeddedStore store;
@@ -57,7 +54,7 @@ public final class SealedSegments implements Compressor.Policy {
     if (!persistenceId.startsWith(SEGMENT)) {
       return List.of();
     }
-    // Skip the segment if its manifest has not been read yet; reading the manifest reports it.
+    // If the manifest has not been read yet, skip the segment. follow() returns it later.
     Partition partition = partitionOf(persistenceId);
     long number = Long.parseLong(persistenceId.substring(persistenceId.lastIndexOf('|') + 1));
     return partition != null && partition.isSealed(number) ? List.of(persistenceId) : List.of();
@@ -83,10 +80,7 @@ public final class SealedSegments implements Compressor.Policy {
         .toList();
   }
 
-  /**
-   * Follows one partition's manifest to track which segments are sealed. Its memory use does not
-   * grow with the backlog.
-   */
+  /** Reads one partition's manifest to track which of its segments are sealed. */
   private final class Partition {
     private final RecordFollower manifest;
     private final Set<Long> compacted = new HashSet<>();
@@ -141,7 +135,7 @@ public final class SealedSegments implements Compressor.Policy {
             .forEach(compacted::add);
       } else if (record instanceof ManifestEvent.SegmentOpened opened) {
         long previous = opened.segment() - 1;
-        sealed.add(open == 0 ? previous : Math.min(open, previous)); // a recovery skips numbers
+        sealed.add(open == 0 ? previous : Math.min(open, previous)); // numbers can have gaps
         open = opened.segment();
       } else if (record instanceof ManifestEvent.SegmentsCarriedOver carried) {
         if (carried.segment() != 0) {

@@ -86,7 +86,7 @@ public final class FrameBuffer {
     return length;
   }
 
-  /** The buffer that holds the current frame, to be read at absolute positions. */
+  /** The buffer that contains the current frame, to be read at absolute positions. */
   public ByteBuffer bytes() {
     return buffer;
   }

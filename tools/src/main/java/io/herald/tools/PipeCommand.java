@@ -61,8 +61,7 @@ public final class PipeCommand implements Callable<Integer> {
       names = "--metrics-address",
       paramLabel = "HOST:PORT",
       description =
-          "Serve Prometheus metrics at this address: the pipe's own and those of \"to"
-              + " metrics\".")
+          "Serve Prometheus metrics at this address: the pipe's own and those of \"to metrics\".")
   private HostPort metricsAddress;
 
   @Mixin(name = ServerOptions.MIXIN)

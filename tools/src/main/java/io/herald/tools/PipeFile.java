@@ -191,7 +191,7 @@ final class PipeFile {
       LOG.info("started: {}", shown(line));
     } catch (Exception e) {
       if (!isAlone) {
-        // It may need a port or file that a stopping pipe still holds.
+        // It may need a port or file that a stopping pipe still uses.
         each.retryAt = System.nanoTime();
       }
       if (each.warnings.allows(System.nanoTime())) {

@@ -260,8 +260,8 @@ final class PipeRun implements AutoCloseable {
           Pipe.Stats::rejected);
       count(
           "lost",
-          "Messages that an OTLP receiver rejected without identifying them; they also count as"
-              + " stored.",
+          "Messages that an OTLP receiver rejected without identifying them;"
+              + " they also count as stored.",
           Pipe.Stats::lost);
       show(
           "newest_timestamp_seconds",

@@ -152,12 +152,12 @@ final class PublishCommand extends Tool {
     }
     published++;
     for (Producer producer : producers) {
-      producer.send(message).whenComplete((done, rejection) -> onAnswer(rejection));
+      producer.send(message).whenComplete((done, error) -> onAnswer(error));
     }
   }
 
-  private void onAnswer(Throwable rejection) {
-    if (rejection != null && failure.compareAndSet(null, rejection)) {
+  private void onAnswer(Throwable error) {
+    if (error != null && failure.compareAndSet(null, error)) {
       signals.requestStop();
     }
   }

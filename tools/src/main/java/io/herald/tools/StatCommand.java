@@ -68,8 +68,8 @@ final class StatCommand extends Tool {
       names = "--lookupd-http-address",
       paramLabel = "HOST:PORT",
       description =
-          "HTTP address of a Herald node or nsqlookupd that lists the brokers (port 4161);"
-              + " repeatable.")
+          "HTTP address of a Herald node or nsqlookupd"
+              + " that lists the brokers (port 4161); repeatable.")
   private final List<String> lookups = new ArrayList<>();
 
   @Option(

@@ -208,8 +208,8 @@ public final class Tools {
         names = "--destination-lookupd-http-address",
         paramLabel = "HOST:PORT",
         description =
-            "HTTP address of a Herald node or nsqlookupd that lists the destination brokers (port"
-                + " 4161).")
+            "HTTP address of a Herald node or nsqlookupd"
+                + " that lists the destination brokers (port 4161).")
     private final List<String> lookups = new ArrayList<>();
 
     @Option(

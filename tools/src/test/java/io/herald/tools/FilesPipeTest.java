@@ -16,10 +16,12 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code herald pipe from files … to stdout} in a process that is killed. */
+@Tag("long")
 class FilesPipeTest {
   private static final int LINES = 20_000;
 

@@ -41,6 +41,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -53,6 +54,7 @@ import picocli.CommandLine;
  * Sends hostile messages through steps and outputs: each is stored, dropped or rejected, the pipe
  * keeps running, and no removed field leaks through.
  */
+@Tag("long")
 class HostileMessagesTest {
   private static final String SECRET = "hunter2";
   private static final String FIELD = "\"password\":\"" + SECRET + "\"";

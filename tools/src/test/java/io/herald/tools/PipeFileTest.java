@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -144,6 +145,7 @@ class PipeFileTest {
    * next one has to get the positions.
    */
   @Test
+  @Tag("long")
   void aPipeThatHasFailedStartsAgain() throws Exception {
     log("a line");
     follow(

@@ -35,7 +35,7 @@ final class ArchiveOptions {
   private record Evicted(PartitionId partition, Segment segment) {}
 
   /**
-   * Reads the object of each segment that is only in the archive, and prints the findings.
+   * Downloads and verifies each segment that exists only in the archive, and prints the findings.
    *
    * @return false if any are missing or corrupt
    * @throws NodeException if the archive is unavailable

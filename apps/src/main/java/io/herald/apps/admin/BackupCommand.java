@@ -22,7 +22,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald backup}: backs up a running node or cluster. */
 @Command(
     name = "backup",
     description = {
@@ -39,8 +38,7 @@ public final class BackupCommand implements Callable<Integer> {
 
   @Parameters(
       paramLabel = "FILE",
-      description =
-          "The backup file, replaced once the backup is complete; - is standard" + " output.")
+      description = "The backup file, replaced once the backup is complete; - is standard output.")
   private String file;
 
   @Option(

@@ -25,7 +25,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald channel}: shows and changes channels through a node's HTTP API. */
 @Command(
     name = "channel",
     addMethodSubcommands = false,
@@ -106,7 +105,7 @@ public final class ChannelCommand extends CommandGroup {
   @Command(
       name = "create",
       description =
-          "Create a channel if it does not exist. Use --from to start at an earlier" + " message.")
+          "Create a channel if it does not exist. Use --from to start at an earlier message.")
   void create(
       @Mixin NodeOptions node,
       @Mixin Subject.OfChannel channel,
@@ -119,7 +118,7 @@ public final class ChannelCommand extends CommandGroup {
       throws NodeException {
     Subject subject = channel.subject();
     if (from == null) {
-      int before = node.holders(subject);
+      int before = node.nodesWith(subject);
       NodeResponses created = node.change(subject.to("create"));
       boolean existed = before == created.byNode().size();
       node.report(out, subject, created, "created", existed ? "already exists" : "");

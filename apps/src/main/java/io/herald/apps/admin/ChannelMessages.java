@@ -74,7 +74,7 @@ final class ChannelMessages {
     responses.requireAll();
   }
 
-  /** A message; {@code state} is empty unless ordering prevents its delivery. */
+  /** A table row; {@code state} is "blocked", "waiting_for_key" or empty. */
   private record Row(
       String id,
       Instant at,

@@ -16,15 +16,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald cluster}: the commands for a running cluster. */
 @Command(name = "cluster", description = "Manage a cluster: local, status, remove, recover.")
 public final class ClusterCommand extends CommandGroup {
   private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /**
-   * The command fails once a removal has been blocked for this many consecutive polls, which is
-   * longer than an election takes.
-   */
+  /** The command fails if a removal is blocked for this many polls: longer than a Raft election. */
   private static final int BLOCKED_POLLS_MAX = 15;
 
   private final PrintStream out;
@@ -60,8 +56,8 @@ public final class ClusterCommand extends CommandGroup {
   }
 
   /**
-   * Reports why the contacted node is not ready, if so. A node that is starting or has lost its
-   * store may still describe the cluster as healthy.
+   * Returns why the contacted node is not ready, or an empty list. A node that is starting or has
+   * lost its store may still describe the cluster as healthy.
    */
   private static List<String> unreadiness(NodeClient client, ClusterResponse cluster)
       throws NodeException {
@@ -87,7 +83,7 @@ public final class ClusterCommand extends CommandGroup {
       })
   void remove(
       @Mixin HttpOptions server,
-      @Option(names = "--cancel", description = "Let nodes that are being removed stay.")
+      @Option(names = "--cancel", description = "Cancel the removal of these nodes.")
           boolean cancels,
       @Parameters(
               paramLabel = "NODE",
@@ -151,7 +147,7 @@ public final class ClusterCommand extends CommandGroup {
             out.println(
                 node
                     + (progress.reachable()
-                        ? " holds no replicas, and can be shut down."
+                        ? " has no replicas left and can be shut down."
                         : " is removed.")));
   }
 

@@ -29,8 +29,8 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
       split = ",",
       paramLabel = "NODE",
       description =
-          "The name or cluster address of each unresponsive node. Its disk can never rejoin the"
-              + " cluster.")
+          "The name or cluster address of each unresponsive node."
+              + " Its disk can never rejoin the cluster.")
   private List<String> lost = new ArrayList<>();
 
   @Option(names = "--execute", description = "Carry out the recovery.")
@@ -99,7 +99,7 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
         "Raft group %d %s on %s"
             .formatted(group.number(), executes ? "restarts" : "would restart", group.address());
     if (!group.hasMessages()) {
-      return restart + ". It holds no messages.";
+      return restart + ". It stores no messages.";
     }
     String loss =
         switch (group.source()) {
@@ -107,8 +107,8 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
           case INCOMPLETE ->
               ", from a damaged or incomplete replica. Its topics may lose messages of any age";
           case NONE ->
-              ", empty, because no replica has survived. Its topics lose ALL their messages in"
-                  + " this group";
+              ", empty, because no replica has survived."
+                  + " Its topics lose ALL their messages in this group";
         };
     return restart + loss + (group.topics().isEmpty() ? ", but no topics are known." : ":");
   }
@@ -130,8 +130,10 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
       print("The recovery has started; herald cluster status shows its progress.");
     } else {
       print(
-          "This was a dry run, and nothing has changed. If a lost node can be started with its"
-              + " data, do that instead. Otherwise, repeat this command with --execute, which overwrites all but the first replica of each group.");
+          "This was a dry run, and nothing has changed."
+              + " If a lost node can be started with its data, do that instead."
+              + " Otherwise, repeat this command with --execute,"
+              + " which overwrites all but the first replica of each group.");
     }
     if (!lost.isEmpty()) {
       print(

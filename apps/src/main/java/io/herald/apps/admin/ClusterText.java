@@ -40,17 +40,7 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
   /** The output lines. Problems come last, so that they do not scroll off the screen. */
   List<String> lines() {
     List<String> lines = new ArrayList<>(List.of("cluster " + cluster.cluster()));
-    TextTable members =
-        TextTable.of(
-            cluster.members().stream()
-                .map(
-                    member ->
-                        new NodeRow(
-                            cluster.nameOf(member.address()),
-                            cluster.stateOf(member),
-                            member,
-                            member.allReplicasInSync()))
-                .toList());
+    TextTable members = TextTable.of(cluster.members().stream().map(this::nodeRow).toList());
     lines.addAll(members.only(columns()).lines());
     List<List<String>> sections = new ArrayList<>();
     sections.add(
@@ -86,6 +76,11 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
         .toArray(String[]::new);
   }
 
+  private NodeRow nodeRow(MemberResponse member) {
+    String name = cluster.nameOf(member.address());
+    return new NodeRow(name, cluster.stateOf(member), member, member.allReplicasInSync());
+  }
+
   private StoreRow storeRow(ClusterLayout.Node node) {
     String address = node.address();
     return new StoreRow(
@@ -117,10 +112,7 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
             .collect(Collectors.joining(", ")));
   }
 
-  /**
-   * The suffix for an offline replica: its node's status if the node is unreachable, otherwise
-   * "offline". Empty for an online replica.
-   */
+  /** The suffix that marks an offline replica, such as " (unreachable)"; empty if it is online. */
   private String absence(ClusterLayout.Replica replica) {
     Optional<MemberResponse> down = cluster.member(replica.address()).filter(it -> !it.reachable());
     return replica.online() ? "" : " (" + down.map(MemberResponse::status).orElse("offline") + ")";

@@ -11,13 +11,13 @@ import picocli.CommandLine.ParameterException;
 /** Shows the settings of a topic or channel as a table, and parses changes to them. */
 final class ConfigTable {
   static final String CHANGES =
-      "Settings to change; NAME= resets one. If omitted, shows the current" + " settings.";
+      "Settings to change; NAME= resets one. If omitted, shows the current settings.";
 
   private ConfigTable() {}
 
   /**
-   * Applies any changes and prints the changed settings, or else all of them. Reports independent
-   * nodes whose settings differ.
+   * Applies the changes and prints the changed settings, or all settings if there are no changes.
+   * Fails afterward if the nodes report different values.
    */
   static void print(
       PrintStream out,

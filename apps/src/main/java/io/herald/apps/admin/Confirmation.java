@@ -15,10 +15,7 @@ import picocli.CommandLine.ParameterException;
 public final class Confirmation {
   private final UnaryOperator<String> terminal;
 
-  /**
-   * Creates a confirmation prompt. {@code terminal} returns the typed line, or null at end of
-   * input. Pass null if there is no terminal.
-   */
+  /** Creates a prompt; {@code terminal} reads one line, and is null if there is no terminal. */
   Confirmation(UnaryOperator<String> terminal) {
     this.terminal = terminal;
   }
@@ -83,7 +80,6 @@ public final class Confirmation {
     }
   }
 
-  /** Sends a change to the nodes. */
   interface Sender {
     NodeResponses send(RequestTarget target) throws NodeException;
   }
@@ -110,7 +106,6 @@ public final class Confirmation {
     return sender.send(target.with("confirm", true));
   }
 
-  /** The option that skips the confirmation. */
   static final class Consent {
     @Option(names = "--yes", description = "Skip the confirmation; required without a terminal.")
     private boolean given;

@@ -14,7 +14,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald connection}: lists and closes the connections of publishers and consumers. */
 @Command(name = "connection", description = "List or close client connections.")
 public final class ConnectionCommand extends CommandGroup {
   private final PrintStream out;

@@ -11,7 +11,7 @@ final class DeadLetterFilter extends ContentFilter {
       names = "--reason",
       paramLabel = "TEXT",
       description =
-          "Only messages with this failure reason, or this shape from --by-reason; repeatable.")
+          "Only messages with this failure reason, or this reason pattern from --by-reason; repeatable.")
   private List<String> reasons = new ArrayList<>();
 
   @Option(

@@ -10,7 +10,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code herald dead-letters}: lists a channel's dead letters, or counts them by reason. */
 @Command(name = "dead-letters", description = "List a channel's dead letters with their reasons.")
 public final class DeadLettersCommand implements Callable<Integer> {
   private final PrintStream out;

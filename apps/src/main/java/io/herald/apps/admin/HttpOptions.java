@@ -21,7 +21,7 @@ class HttpOptions {
 
   @Mixin private ServerOptions server;
 
-  private NodeClient client; // null until first used
+  private NodeClient client;
 
   final ServerOptions server() {
     return server;

@@ -49,7 +49,7 @@ final class Human {
     return time.truncatedTo(ChronoUnit.SECONDS).toString();
   }
 
-  /** Formats messages per second; a dash if the rate is NaN, which means unknown. */
+  /** Formats messages per second; NaN means unknown, and is shown as a dash. */
   static String rate(double perSecond) {
     if (Double.isNaN(perSecond)) {
       return "-";
@@ -61,7 +61,6 @@ final class Human {
     return String.format(Locale.ROOT, "%.1f", value).replaceFirst("\\.0$", "");
   }
 
-  /** Parses the value of an option that is a duration. */
   static final class DurationOption implements ITypeConverter<Duration> {
     @Override
     public Duration convert(String text) {

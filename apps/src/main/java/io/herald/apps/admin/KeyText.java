@@ -29,9 +29,7 @@ final class KeyText {
         List.of());
   }
 
-  /**
-   * Returns a sentence on how the channel is ordered, with its active keys and waiting messages.
-   */
+  /** A sentence on how the channel is ordered, with its active keys and waiting messages. */
   static String order(ChannelKeys keys) {
     return isByPartition(keys.orderBy())
         ? "ordered by partition: each delivers one message at a time, to one consumer"
@@ -42,10 +40,6 @@ final class KeyText {
                 TextTable.count(keys.waitingForKey(), "message"));
   }
 
-  /**
-   * The channel's key and message counts as text, followed by advice if keys are blocked or too
-   * many messages are waiting behind their keys.
-   */
   private static List<String> summary(ChannelKeys keys) {
     List<String> sentences = new ArrayList<>(List.of(order(keys)));
     Subject channel = new Subject(keys.topic().value(), keys.channel().value());
@@ -58,9 +52,9 @@ final class KeyText {
     List<String> warnings = new ArrayList<>();
     if (isLimitReached) {
       warnings.add(
-          ("Channel %1$s/%2$s has stopped reading ahead, because too many messages are waiting for"
-                  + " their keys. The first key of herald channel keys %1$s %2$s has the longest"
-                  + " queue.")
+          ("Channel %1$s/%2$s has stopped reading ahead,"
+                  + " because too many messages are waiting for their keys."
+                  + " The first key of herald channel keys %1$s %2$s has the longest queue.")
               .formatted(channel.topic(), channel.channel()));
     }
     if (blockedKeys > 0) {

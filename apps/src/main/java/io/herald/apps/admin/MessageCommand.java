@@ -6,7 +6,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald message}: cancels single messages through a node's HTTP API. */
 @Command(name = "message", description = "Cancel a deferred message.")
 public final class MessageCommand extends CommandGroup {
   private final PrintStream out;
@@ -27,6 +26,6 @@ public final class MessageCommand extends CommandGroup {
     node.print( // only one node has the message
         out,
         done.byNode().values().iterator().next(),
-        List.of("cancelled message %s in %s/%s".formatted(id, subject.topic(), subject.channel())));
+        List.of("canceled message %s in %s/%s".formatted(id, subject.topic(), subject.channel())));
   }
 }

@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.TlsFiles;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.http.UrlDialer;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
@@ -35,9 +36,6 @@ final class NodeClient {
   /** The timeout for connecting and for queries. */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  /** The timeout for changes; a node reports its own timeout after 60 s. */
-  private static final Duration CHANGE_TIMEOUT = Duration.ofSeconds(65);
-
   /** The read timeout for streamed responses, equal to the node's idle connection timeout. */
   private static final Duration STREAM_TIMEOUT = Duration.ofMinutes(5);
 
@@ -53,15 +51,12 @@ final class NodeClient {
   private static final String MAY_BE_STORED =
       "messages without a printed ID may also be stored; --idempotency-key makes retries safe";
 
-  /** How long a publish is retried; longer than a failover takes. */
-  private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(30);
+  /** How long a publish is retried. */
+  private static final Duration RETRY_TIMEOUT = Timeouts.FAILOVER.multipliedBy(3);
 
   private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
 
-  /**
-   * The longest wait before retrying a rate-limited publish, because the topic's limit may have
-   * been raised meanwhile.
-   */
+  /** Caps the wait before a rate-limited publish is retried, because the limit may be raised. */
   private static final long LIMIT_RETRY_SECONDS_MAX = 5;
 
   static {
@@ -93,7 +88,7 @@ final class NodeClient {
 
   /** The error message for a server that does not implement Herald's HTTP API. */
   String notHerald() {
-    return node() + " is not the HTTP API of a Herald node" + Rejection.portHint(node());
+    return node() + " is not the HTTP API of a Herald node" + ErrorResponse.portHint(node());
   }
 
   JsonNode get(RequestTarget target) throws NodeException {
@@ -108,7 +103,6 @@ final class NodeClient {
     }
   }
 
-  /** Deserializes a JSON response into a record. */
   <T> T read(JsonNode answer, Class<T> type) throws NodeException {
     try {
       return HeraldJson.MAPPER.treeToValue(answer, type);
@@ -121,29 +115,24 @@ final class NodeClient {
     }
   }
 
-  /** Sends a query that involves several nodes or may take as long as a change. */
+  /** Sends a GET with a longer timeout, for a query that is slow or involves several nodes. */
   JsonNode search(RequestTarget target) throws NodeException {
-    return json(send(target, "GET", new byte[0], CHANGE_TIMEOUT));
+    return json(send(target, "GET", new byte[0], Timeouts.CLIENT_REQUEST));
   }
 
-  /** Sends a POST and returns the JSON response. */
   JsonNode change(RequestTarget target) throws NodeException {
     return change(target, new byte[0]);
   }
 
   JsonNode change(RequestTarget target, byte[] body) throws NodeException {
-    return json(send(target, "POST", body, CHANGE_TIMEOUT));
+    return json(send(target, "POST", body, Timeouts.CLIENT_REQUEST));
   }
 
   void post(RequestTarget target, byte[] body) throws NodeException {
-    send(target, "POST", body, CHANGE_TIMEOUT);
+    send(target, "POST", body, Timeouts.CLIENT_REQUEST);
   }
 
-  /**
-   * The result of a publish.
-   *
-   * @param id the ID of the first message; {@link MessageId#NONE} from an nsqd
-   */
+  /** The result of a publish; {@code id} is the first message's, or NONE from an nsqd. */
   record Published(long id, boolean isDuplicate) {}
 
   /**
@@ -155,7 +144,7 @@ final class NodeClient {
    */
   Published publish(RequestTarget target, byte[] body, boolean hasKey) throws NodeException {
     long started = System.nanoTime();
-    NodeException inDoubt = null; // last unknown outcome; added to the final error
+    NodeException inDoubt = null; // the last failure with an unknown outcome
     while (true) {
       try {
         return attemptPublish(target, body);
@@ -179,7 +168,8 @@ final class NodeClient {
               ? failure
               : NodeException.of(List.of(inDoubt, failure, new NodeException(MAY_BE_STORED)));
         }
-        if (inDoubt == null) { // never switch while in doubt: deduplication may be per node
+        // Switch nodes only if nothing was stored, because deduplication may be per node.
+        if (inDoubt == null) {
           current = (current + 1) % nodes.size();
         }
         LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
@@ -201,7 +191,7 @@ final class NodeClient {
 
   private Published attemptPublish(RequestTarget target, byte[] body) throws NodeException {
     try {
-      HttpURLConnection response = request(target, "POST", body, CHANGE_TIMEOUT);
+      HttpURLConnection response = request(target, "POST", body, Timeouts.CLIENT_REQUEST);
       if (!new String(answer(response.getInputStream()), StandardCharsets.UTF_8).equals("OK")) {
         throw new NodeException(notHerald());
       }
@@ -246,13 +236,13 @@ final class NodeClient {
       throw new NodeException(notHerald());
     }
     if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
-      NodeException rejection =
-          Rejection.of(node(), target, status, answer(request.getErrorStream()))
+      NodeException failure =
+          ErrorResponse.of(node(), target, status, answer(request.getErrorStream()))
               .retryAfter(request.getHeaderFieldLong("Retry-After", 0));
-      String stored = request.getHeaderField("Herald-Published"); // messages stored anyway
+      String stored = request.getHeaderField("Herald-Published"); // count stored despite the error
       throw stored == null
-          ? rejection
-          : new NodeException(rejection.getMessage() + " (it stored " + stored + " of this batch)");
+          ? failure
+          : new NodeException(failure.getMessage() + " (it stored " + stored + " of this batch)");
     }
     return request;
   }
@@ -291,7 +281,7 @@ final class NodeClient {
     }
     request.connect();
     hasConnected = true;
-    if (method.equals("GET")) { // detects a pooled connection to a node that has died
+    if (method.equals("GET")) { // send now, to fail over if a pooled connection is dead
       var unused = request.getResponseCode();
     }
     return request;

@@ -32,23 +32,18 @@ public final class NodeException extends Exception {
     this.exitCode = exitCode;
   }
 
-  /**
-   * A partial failure: the nodes that responded have applied the request, and their results were
-   * printed.
-   */
+  /** A partial failure: only some nodes responded, and their results were printed. */
   static NodeException incomplete(String problems) {
     return new NodeException("incomplete: " + problems, null, INCOMPLETE);
   }
 
-  /** A node rejected a request with this HTTP status and error code. */
-  static NodeException rejected(int status, String code, String problem) {
-    NodeException rejection = new NodeException(problem);
-    rejection.status = status;
-    rejection.code = code;
-    return rejection;
+  static NodeException ofResponse(int status, String code, String problem) {
+    NodeException failure = new NodeException(problem);
+    failure.status = status;
+    failure.code = code;
+    return failure;
   }
 
-  /** Adds the value of the response's Retry-After header; 0 = none. */
   NodeException retryAfter(long seconds) {
     retryAfterSeconds = seconds;
     return this;
@@ -59,7 +54,6 @@ public final class NodeException extends Exception {
     return status == 429 ? retryAfterSeconds : 0;
   }
 
-  /** Whether the topic or channel does not exist. */
   boolean isNotFound() {
     return code.matches("(TOPIC|CHANNEL)_NOT_FOUND");
   }
@@ -94,10 +88,7 @@ public final class NodeException extends Exception {
     return status == 400 && getMessage().matches(".*timestamp \\S+ is before the retained range.*");
   }
 
-  /**
-   * Combines failures into one exception with a one-line message. Its exit code is {@code
-   * INCOMPLETE} only if that is the exit code of every failure.
-   */
+  /** Joins failures into one line. The result has the lowest of their exit codes. */
   static NodeException of(List<NodeException> failures) {
     String problems =
         failures.stream().map(Throwable::getMessage).distinct().collect(Collectors.joining("; "));

@@ -28,7 +28,7 @@ final class NodeOptions extends HttpOptions {
     return new NodeResponses(client, client.search(forAll(target)));
   }
 
-  /** Queries only the node {@code name}, which is a key of an earlier result's {@code byNode()}. */
+  /** Queries only one node; {@code name} comes from {@link NodeResponses#byNode}. */
   NodeResponses ask(RequestTarget target, String name) throws NodeException {
     return ask(thisNode ? target : target.with("node", name));
   }
@@ -43,9 +43,7 @@ final class NodeOptions extends HttpOptions {
     return new NodeResponses(client, client.change(forAll(target), body));
   }
 
-  /**
-   * Applies a change only on the node {@code name}, a key of an earlier {@code byNode()} result.
-   */
+  /** Applies a change on only one node; {@code name} comes from {@link NodeResponses#byNode}. */
   NodeResponses change(RequestTarget target, String name) throws NodeException {
     return change(thisNode ? target : target.with("node", name));
   }
@@ -54,7 +52,6 @@ final class NodeOptions extends HttpOptions {
     return thisNode ? target : target.with("cluster", "true");
   }
 
-  /** Prints either JSON or text lines. */
   void print(PrintStream out, Object answer, List<String> lines) {
     if (json) {
       out.println(HeraldJson.text(answer));
@@ -64,10 +61,8 @@ final class NodeOptions extends HttpOptions {
   }
 
   /**
-   * Prints a list, then fails if it is incomplete. Text such as "no topics" is printed only if the
-   * empty list is complete.
-   *
-   * @param name what it lists, such as {@code topics}
+   * Prints a list of {@code name}, such as "topics", and then fails if a node did not respond. An
+   * empty list is printed as "no topics" only if all nodes responded.
    */
   void printList(
       PrintStream out, NodeResponses responses, String name, List<?> rows, List<String> lines)
@@ -97,7 +92,7 @@ final class NodeOptions extends HttpOptions {
     responses.requireAll();
   }
 
-  /** Prints the result of a change; see {@link Subject#done}. */
+  /** Prints the result of a change, and then fails if any node did not respond. */
   void report(
       PrintStream out, Subject subject, NodeResponses responses, String action, String unchanged)
       throws NodeException {
@@ -105,7 +100,6 @@ final class NodeOptions extends HttpOptions {
     responses.requireAll();
   }
 
-  /** Pauses or unpauses a topic or channel. */
   void pause(PrintStream out, Subject subject, boolean paused) throws NodeException {
     String verb = paused ? "pause" : "unpause";
     boolean wasSo = Traffic.read(this, subject, null).isPausedEverywhere(subject, paused);
@@ -113,7 +107,6 @@ final class NodeOptions extends HttpOptions {
     report(out, subject, change(subject.to(verb)), verb + "d", wasSo ? state : "");
   }
 
-  /** Drops the messages of a topic or channel. */
   void empty(PrintStream out, Subject subject) throws NodeException {
     Traffic before = Traffic.read(this, subject, null);
     boolean wasEmpty =
@@ -131,11 +124,11 @@ final class NodeOptions extends HttpOptions {
   void delete(PrintStream out, Subject subject) throws NodeException {
     boolean existed;
     try {
-      existed = holders(subject) != 0;
+      existed = nodesWith(subject) != 0;
     } catch (NodeException unreadable) {
-      existed = true; // failing to read it must not block the deletion
+      existed = true; // try the deletion even if the existence check failed
     }
-    NodeResponses responses = change(subject.to("delete")); // sent anyway, to clean up lookups
+    NodeResponses responses = change(subject.to("delete")); // clears stale lookup entries too
     if (!existed) {
       throw missing(subject);
     }
@@ -143,7 +136,7 @@ final class NodeOptions extends HttpOptions {
   }
 
   /** The number of nodes that report the topic or channel, or {@link #UNKNOWN}. */
-  int holders(Subject subject) throws NodeException {
+  int nodesWith(Subject subject) throws NodeException {
     try {
       return ask(subject.to("config")).byNode().size();
     } catch (NodeException failure) {

@@ -57,7 +57,7 @@ final class NodeResponses {
   }
 
   /**
-   * The channels in these responses to {@code /stats}, by topic and name.
+   * Groups these {@code /stats} responses by channel, sorted by topic and channel name.
    *
    * @param isOneNode whether the request was for one node only
    * @param names the names of the nodes by address, as far as they are known
@@ -84,7 +84,7 @@ final class NodeResponses {
     return List.copyOf(byName.values());
   }
 
-  /** The responses, deserialized into records; at least one. */
+  /** Deserializes the responses into records. The list is never empty. */
   <T> List<T> read(Class<T> type) throws NodeException {
     List<T> records = new ArrayList<>();
     for (JsonNode answer : byNode.values()) {

@@ -43,9 +43,7 @@ final class NodeStats {
     return parts;
   }
 
-  /**
-   * The channel aggregated over all nodes: counters are summed and client lists are concatenated.
-   */
+  /** The channel's stats over all nodes: counters are summed, and client lists are joined. */
   ObjectNode sum() {
     ObjectNode sum = parts.values().iterator().next().deepCopy();
     sum.remove("backlog"); // applies to a single node and cannot be summed
@@ -81,7 +79,6 @@ final class NodeStats {
         .orElse(Count.DEPTH);
   }
 
-  /** Fails the command with a one-line message if any node did not respond. */
   void requireAll() throws NodeException {
     responses.requireAll();
   }

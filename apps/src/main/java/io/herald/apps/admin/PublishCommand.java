@@ -37,8 +37,8 @@ public final class PublishCommand implements Callable<Integer> {
   private static final int READ_BYTES = 64 << 10;
   private static final int BATCH_BYTES = 512 << 10;
 
-  /** The maximum size of a buffered message. It is larger than any node accepts by default. */
-  private static final int HELD_BYTES_MAX = 32 << 20;
+  /** The size limit for one message. It is larger than any node accepts by default. */
+  private static final int MESSAGE_BYTES_MAX = 32 << 20;
 
   /** The maximum total size of the lines in an atomic publish, which are all buffered. */
   private static final int ATOMIC_BYTES_MAX = 5 << 20;
@@ -81,8 +81,8 @@ public final class PublishCommand implements Callable<Integer> {
         names = {"--once", "--idempotency-key"},
         paramLabel = "KEY",
         description =
-            "Store nothing if this key was used before. Several lines are one atomic publish of"
-                + " up to 5 MiB.")
+            "Store nothing if this key was used before."
+                + " Several lines are one atomic publish of up to 5 MiB.")
     private String once;
   }
 
@@ -124,9 +124,10 @@ public final class PublishCommand implements Callable<Integer> {
       if (body == null) {
         publishLines(target, separator[0]);
       } else {
-        byte[] bytes = body.equals("-") ? in.readNBytes(HELD_BYTES_MAX + 1) : body.getBytes(UTF_8);
+        byte[] bytes =
+            body.equals("-") ? in.readNBytes(MESSAGE_BYTES_MAX + 1) : body.getBytes(UTF_8);
         node.require(bytes.length > 0, "the message is empty");
-        node.require(bytes.length <= HELD_BYTES_MAX, "the message is larger than 32 MiB");
+        node.require(bytes.length <= MESSAGE_BYTES_MAX, "the message is larger than 32 MiB");
         print(node.client().publish(target, bytes, message.once != null), 1);
       }
     } catch (IOException unreadable) {
@@ -166,7 +167,7 @@ public final class PublishCommand implements Callable<Integer> {
         }
       }
       line.write(buffer, start, length - start);
-      node.require(line.size() <= HELD_BYTES_MAX, "a line is longer than 32 MiB");
+      node.require(line.size() <= MESSAGE_BYTES_MAX, "a line is longer than 32 MiB");
       if (message.once == null && (linesBytes >= BATCH_BYTES || in.available() == 0)) {
         send(target);
       }

@@ -1,6 +1,6 @@
 package io.herald.apps.admin;
 
-import io.herald.broker.limit.LoudestPublishers.Loud;
+import io.herald.broker.limit.BusiestPublishers.PublisherRate;
 import io.herald.broker.limit.TopicTraffic.Counts;
 import io.herald.http.response.TopicPublishers;
 import java.util.ArrayList;
@@ -11,13 +11,13 @@ final class PublisherTable {
   private PublisherTable() {}
 
   private record Row(String publisher, String address, double rate, long bytes, boolean limited) {
-    static Row of(Loud loud) {
+    static Row of(PublisherRate rate) {
       return new Row(
-          loud.publisher(),
-          loud.address(),
-          loud.messagesPerSecond(),
-          Math.round(loud.bytesPerSecond()),
-          loud.limited());
+          rate.publisher(),
+          rate.address(),
+          rate.messagesPerSecond(),
+          Math.round(rate.bytesPerSecond()),
+          rate.limited());
     }
   }
 

@@ -15,7 +15,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code herald redrive}: returns dead letters to their original channel. */
 @Command(
     name = "redrive",
     description = {
@@ -59,17 +58,17 @@ public final class RedriveCommand implements Callable<Integer> {
     if (limit != null && limit < 1) {
       throw new ParameterException(spec.commandLine(), "--limit=" + limit + ": must be 1 or more");
     }
-    NodeResponses holders = node.ask(channel.subject().at("/channel/config"));
+    NodeResponses nodes = node.ask(channel.subject().at("/channel/config"));
     long wanted = limit == null ? Long.MAX_VALUE : limit;
     long redriven = 0;
     long left = 0;
     boolean more = false;
     Redriven last = null;
-    for (String holder : holders.byNode().keySet()) {
+    for (String nodeName : nodes.byNode().keySet()) {
       if (redriven < wanted) {
-        long end = dryRun ? wanted : Math.min(wanted, redriven + Math.max(1, total(holder)));
+        long end = dryRun ? wanted : Math.min(wanted, redriven + Math.max(1, total(nodeName)));
         do {
-          last = node.change(round(end - redriven), holder).read(Redriven.class).get(0);
+          last = node.change(round(end - redriven), nodeName).read(Redriven.class).get(0);
           redriven += last.outcome().redriven();
         } while (last.outcome().more() && redriven < end && !dryRun);
         left += last.outcome().left();
@@ -82,17 +81,17 @@ public final class RedriveCommand implements Callable<Integer> {
     RedriveOutcome sum = new RedriveOutcome(letters, dryRun, redriven, left, more);
     print(new Redriven(last.topic(), last.channel(), sum));
     if (!dryRun && !node.isJson()) {
-      printRemaining(holders, letters, more && redriven == wanted);
+      printRemaining(nodes, letters, more && redriven == wanted);
     }
-    holders.requireAll();
+    nodes.requireAll();
     return 0;
   }
 
   /** The number of unfinished messages in a node's dead-letter topic. */
-  private long total(String holder) throws NodeException {
+  private long total(String nodeName) throws NodeException {
     RequestTarget peek =
         channel.subject().at("/channel/peek").with("state", "dead").with("limit", 1);
-    return node.ask(peek, holder).read(Peek.class).get(0).total();
+    return node.ask(peek, nodeName).read(Peek.class).get(0).total();
   }
 
   /**
@@ -128,11 +127,11 @@ public final class RedriveCommand implements Callable<Integer> {
    * Prints how many dead letters remain. Queries the nodes for that number, because a redrive that
    * stops at its limit does not count the rest.
    */
-  private void printRemaining(NodeResponses holders, TopicName letters, boolean isAtLimit)
+  private void printRemaining(NodeResponses nodes, TopicName letters, boolean isAtLimit)
       throws NodeException {
     long remaining = 0;
-    for (String holder : holders.byNode().keySet()) {
-      remaining += total(holder);
+    for (String nodeName : nodes.byNode().keySet()) {
+      remaining += total(nodeName);
     }
     if (remaining > 0) {
       out.printf(

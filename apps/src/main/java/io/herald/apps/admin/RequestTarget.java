@@ -30,7 +30,6 @@ record RequestTarget(String text) {
             + URLEncoder.encode(value.toString(), UTF_8));
   }
 
-  /** Adds a parameter once for each value. */
   RequestTarget withEach(String name, List<String> values) {
     RequestTarget all = this;
     for (String value : values) {

@@ -17,11 +17,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald restore}: creates the data directory of a new node from a backup. */
 @Command(
     name = "restore",
     description = {
-      "Create a data directory from a herald backup file. You can then start a" + " node on it.",
+      "Create a data directory from a herald backup file. You can then start a node on it.",
       "A backup does not contain evicted segments. With --archive, they are checked afterwards, and the exit status is 1 if any are missing or corrupt.",
       "To restore a cluster, start one node with --store=replicated and this directory, and the"
           + " others with empty ones."
@@ -56,8 +55,8 @@ public final class RestoreCommand implements Callable<Integer> {
           BackupCommand.progress("restored", err, System::nanoTime));
     } catch (IOException failure) {
       throw new NodeException("nothing was restored: " + FileErrors.describe(failure), failure);
-    } catch (IllegalStateException | UncheckedIOException rejection) { // the directory is unusable
-      throw new NodeException(rejection.getMessage(), rejection);
+    } catch (IllegalStateException | UncheckedIOException failure) { // the directory is unusable
+      throw new NodeException(failure.getMessage(), failure);
     }
     err.println(dataPath + " is complete");
     return archive.check(manifests(), err) ? 0 : 1;

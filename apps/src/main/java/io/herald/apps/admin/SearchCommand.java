@@ -18,7 +18,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code herald search}: finds messages by time or content. */
 @Command(name = "search", description = "Find messages by time or content.")
 public final class SearchCommand implements Callable<Integer> {
   private final PrintStream out;

@@ -29,7 +29,6 @@ import java.util.Map;
  * directory, and lets the user run the conversion again.
  */
 public final class StandaloneRecovery {
-  /** The subdirectory of the data directory that contains the Raft logs. */
   public static final String RAFT_DIRECTORY = "raft";
 
   private static final Map<String, String> CONFIG =
@@ -72,8 +71,8 @@ public final class StandaloneRecovery {
       }
       printSummary(outcome, copies);
       printSettings();
-    } catch (IllegalStateException rejection) {
-      throw new NodeException(rejection.getMessage());
+    } catch (IllegalStateException failure) {
+      throw new NodeException(failure.getMessage());
     } catch (IOException failure) {
       throw new NodeException(FileErrors.describe(failure), failure);
     }
@@ -118,9 +117,8 @@ public final class StandaloneRecovery {
   }
 
   /**
-   * Prints the flags that preserve the former cluster's settings, such as retention. Without these
-   * flags, the standalone node could fall back to defaults and delete messages that it has retained
-   * so far.
+   * Prints the flags that preserve the former cluster's settings. Without them, the standalone node
+   * could fall back to the default retention and delete messages.
    */
   private void printSettings() throws IOException {
     Path file = dataPath.resolve(DataSettings.FILE);

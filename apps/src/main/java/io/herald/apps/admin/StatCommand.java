@@ -12,7 +12,6 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code herald stat}: prints a channel's statistics periodically. */
 @Command(name = "stat", description = "Print a channel's rates and depth every few seconds.")
 public final class StatCommand implements Callable<Integer> {
   private static final int LINES_PER_TITLE = 25;

@@ -29,7 +29,6 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code herald status}: a summary of a node or cluster on one screen. */
 @Command(
     name = "status",
     description = {
@@ -127,7 +126,7 @@ public final class StatusCommand implements Callable<Integer> {
     Instant now = Instant.now();
     ChannelWarning.of(states, now).forEach(warning -> warnings.add(warning.text()));
     List<Channel> channels = traffic.channels();
-    long deadLetters = total(channels, each -> holdsDeadLetters(each) ? each.depth() : 0);
+    long deadLetters = total(channels, each -> isDeadLetterChannel(each) ? each.depth() : 0);
     return new Status(
         node.client().url(),
         String.join(
@@ -208,7 +207,7 @@ public final class StatusCommand implements Callable<Integer> {
         : Optional.empty();
   }
 
-  private static boolean holdsDeadLetters(Channel channel) {
+  private static boolean isDeadLetterChannel(Channel channel) {
     return channel.channel().equals(REDRIVE.value());
   }
 

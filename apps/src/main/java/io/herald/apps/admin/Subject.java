@@ -50,9 +50,7 @@ record Subject(String topic, String channel) {
           });
     }
 
-    /**
-     * Splits TOPIC/CHANNEL in two. Skips option values, because a path may also contain a slash.
-     */
+    /** Splits the argument TOPIC/CHANNEL in two. Skips option values, which may be file paths. */
     private static void splitFirstArgument(List<String> reversed, CommandSpec spec) {
       int at = reversed.size() - 1;
       while (at >= 0 && reversed.get(at).startsWith("-")) {
@@ -102,13 +100,12 @@ record Subject(String topic, String channel) {
     return at((channel.isEmpty() ? "/topic/" : "/channel/") + action);
   }
 
-  /** The channel name if there is one, otherwise the topic name. */
   String name() {
     return channel.isEmpty() ? topic : channel;
   }
 
   /**
-   * Reports an action such as {@code paused}, and on how many nodes if there are several.
+   * Formats the result of an action such as "paused". Includes the node count if there are several.
    *
    * @param unchanged why the action had no effect, such as "is already paused"; otherwise empty
    */
@@ -126,7 +123,6 @@ record Subject(String topic, String channel) {
             isOne ? List.of() : nodes));
   }
 
-  /** The error message for a topic or channel that does not exist. */
   String missing() {
     return "topic "
         + topic

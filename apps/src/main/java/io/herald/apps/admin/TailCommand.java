@@ -29,10 +29,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/**
- * {@code herald tail}: prints a topic's messages. It consumes them only if the user names a
- * channel.
- */
 @Command(
     name = "tail",
     description = {

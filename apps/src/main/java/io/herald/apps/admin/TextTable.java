@@ -26,13 +26,10 @@ import java.util.stream.Stream;
 public final class TextTable {
   static final int WIDTH = 80;
 
-  /**
-   * A cell longer than this may push the rest of its row to the next line instead of widening its
-   * column.
-   */
+  /** Cells longer than this may overflow their column. The row then continues on the next line. */
   private static final int LONG_CELL = 24;
 
-  /** The minimum column width for wrapping text; in a narrower column, text moves below its row. */
+  /** Text wraps within its column if that is at least this wide, or else moves below its row. */
   private static final int WRAPPED_MIN = 40;
 
   private static final int PREVIEW_MAX = 150;
@@ -40,10 +37,7 @@ public final class TextTable {
   private static final String NOTHING = "-";
   private static final String NODE = "NODE";
 
-  /**
-   * The title of the message body column. A table that is too wide is normally split in two, but a
-   * body that does not fit is printed below its row instead.
-   */
+  /** A column with this title is printed below its row if it does not fit beside the others. */
   private static final String BODY = "BODY";
 
   private final List<Map<String, String>> rows;
@@ -57,9 +51,7 @@ public final class TextTable {
     return number + " " + thing + (number == 1 ? "" : "s");
   }
 
-  /**
-   * The part of a message body around the search match, or the start of the body if there is none.
-   */
+  /** The part of a message body around the search match, or else the start of the body. */
   static String preview(MessageResponse message) {
     return message
         .match()
@@ -67,7 +59,6 @@ public final class TextTable {
         .orElseGet(() -> preview(message.body(), message.bodyEncoding()));
   }
 
-  /** The start of a message body. */
   static String preview(String body, String encoding) {
     String text = encoding.equals("base64") ? "base64:" + body : body;
     return text.codePointCount(0, text.length()) <= PREVIEW_MAX
@@ -147,9 +138,7 @@ public final class TextTable {
     return Printable.of(value.toString()); // a line feed would break the table
   }
 
-  /**
-   * Selects columns in this order; {@code BYTES=SIZE} shows the column SIZE under the title BYTES.
-   */
+  /** Selects and orders columns by title; {@code BYTES=SIZE} renames the column SIZE to BYTES. */
   TextTable only(String... columns) {
     return new TextTable(rows.stream().map(row -> only(row, columns)).toList());
   }
@@ -285,14 +274,12 @@ public final class TextTable {
     return lines;
   }
 
-  /** The lines, followed by a node's warnings. */
   static List<String> withWarnings(List<String> lines, List<String> warnings) {
     List<String> all = new ArrayList<>(lines);
     warnings.forEach(warning -> all.addAll(wrapped("warning: " + Printable.of(warning))));
     return all;
   }
 
-  /** Breaks a sentence into lines that fit. */
   static List<String> wrapped(String text) {
     return wrapped(text, WIDTH);
   }

@@ -28,9 +28,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/**
- * {@code herald token}: edits the callers file ({@code --auth-file}), without contacting a node.
- */
+/** {@code herald token}: edits the {@code --auth-file} directly, without contacting a node. */
 @Command(
     name = "token",
     customSynopsis = {
@@ -186,8 +184,9 @@ public final class TokenCommand implements Callable<Integer> {
   }
 
   /**
-   * Changes a file in place. Replacing it would lose its owner and mode, and a container that has
-   * mounted the file would keep seeing the old one. Nodes never load a file while it is changing.
+   * Edits a file in place. A replacement file would have a different owner and mode, and a
+   * container that has mounted the file would keep seeing the old contents. Nodes never load a file
+   * while it is changing.
    */
   private static void edit(Path file, Consumer<List<String>> change, OpenOption... options)
       throws IOException {

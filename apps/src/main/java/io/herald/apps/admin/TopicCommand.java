@@ -41,7 +41,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
-/** {@code herald topic}: shows and changes topics through a node's HTTP API. */
 @Command(
     name = "topic",
     addMethodSubcommands = false,
@@ -138,8 +137,8 @@ public final class TopicCommand extends CommandGroup {
   @Command(
       name = "apply",
       description = {
-        "Create the topics and channels declared in a file, and update settings" + " that differ.",
-        "Topics, channels and settings that are not in the file are left unchanged." + " Example:",
+        "Create the topics and channels declared in a file, and update settings that differ.",
+        "Topics, channels and settings that are not in the file are left unchanged. Example:",
         "",
         "  orders:",
         "    partitions: 4          # at least this many",
@@ -177,8 +176,8 @@ public final class TopicCommand extends CommandGroup {
     NodeResponses responses;
     try {
       responses = node.change(subject.at("/topic/apply"), body);
-    } catch (NodeException rejection) {
-      throw new NodeException(subject + ": " + rejection.getMessage(), rejection);
+    } catch (NodeException failure) {
+      throw new NodeException(subject + ": " + failure.getMessage(), failure);
     }
     node.print(
         out,
@@ -269,7 +268,7 @@ public final class TopicCommand extends CommandGroup {
     node.print(out, described, TopicDescription.class, TopicDescription::plus, TopicCommand::lines);
   }
 
-  @Command(name = "publishers", description = "Show a topic's loudest publishers.")
+  @Command(name = "publishers", description = "Show a topic's busiest publishers.")
   void publishers(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
     NodeResponses found = node.ask(topic.subject().at("/topic/publishers"));
     node.print(out, found, TopicPublishers.class, TopicPublishers::plus, PublisherTable::lines);
@@ -346,14 +345,9 @@ public final class TopicCommand extends CommandGroup {
     }
     boolean isIncomplete = lost.partitions().stream().anyMatch(row -> row.answer().isIncomplete());
     String verb = lost.isDryRun() ? "would skip " : "skipped ";
-    lines.add(
-        lines.isEmpty()
-            ? "found no lost messages in topic " + lost.topic()
-            : verb
-                + (isIncomplete ? "at least " : "")
-                + TextTable.count(lost.messages(), "lost message")
-                + " in topic "
-                + lost.topic());
+    String count = TextTable.count(lost.messages(), "lost message");
+    String result = verb + (isIncomplete ? "at least " : "") + count;
+    lines.add((lines.isEmpty() ? "found no lost messages" : result) + " in topic " + lost.topic());
     if (lost.remaining() > 0) {
       lines.add(
           TextTable.count(lost.remaining(), "more segment")
@@ -379,39 +373,14 @@ public final class TopicCommand extends CommandGroup {
     node.delete(out, topic.subject());
   }
 
-  /**
-   * Formats the response of {@code GET /topic/describe}: the topic, its partitions and channels.
-   */
   private static List<String> lines(TopicDescription topic) {
-    AppliedSettings settings = topic.settings();
-    long nodes = topic.partitions().stream().map(Row::node).distinct().count();
+    List<String> sentences = new ArrayList<>(List.of(summary(topic)));
+    space(topic).ifPresent(sentences::add);
+    sentences.add(retention(topic.settings()));
+    overflow(topic).ifPresent(sentences::add);
+    sentences.addAll(order(topic));
     List<String> lines = new ArrayList<>();
-    lines.addAll(
-        TextTable.wrapped(
-            "topic %s: %s, %s in %s%s%s%s"
-                .formatted(
-                    topic.topic(),
-                    TextTable.count(topic.messages(), "message"),
-                    Human.size(topic.bytes()),
-                    TextTable.count(normalPartitions(topic).size(), "partition"),
-                    nodes < 2 ? "" : " on " + nodes + " nodes",
-                    topic.order().isOrdered() ? ", ordered" : "",
-                    topic.isPaused() ? ", paused" : "")));
-    space(topic).ifPresent(sentence -> lines.addAll(TextTable.wrapped(sentence)));
-    lines.addAll(
-        TextTable.wrapped(
-            "finished messages are kept for %s%s; %s%s"
-                .formatted(
-                    duration(settings.retentionAgeMs()),
-                    settings.retentionBytes() == 0
-                        ? ""
-                        : " and up to " + Human.size(settings.retentionBytes()) + " per partition",
-                    limit(settings),
-                    settings.ttlMs() == 0
-                        ? ""
-                        : "; no message is delivered after " + duration(settings.ttlMs()))));
-    overflow(topic).ifPresent(sentence -> lines.addAll(TextTable.wrapped(sentence)));
-    order(topic).forEach(sentence -> lines.addAll(TextTable.wrapped(sentence)));
+    sentences.forEach(sentence -> lines.addAll(TextTable.wrapped(sentence)));
     lines.add("");
     lines.addAll(
         TextTable.of(topic.partitions())
@@ -435,7 +404,31 @@ public final class TopicCommand extends CommandGroup {
     return lines;
   }
 
-  /** The space that the topic takes; empty unless some of it is compressed or archived. */
+  private static String summary(TopicDescription topic) {
+    long nodes = topic.partitions().stream().map(Row::node).distinct().count();
+    return "topic %s: %s, %s in %s%s%s%s"
+        .formatted(
+            topic.topic(),
+            TextTable.count(topic.messages(), "message"),
+            Human.size(topic.bytes()),
+            TextTable.count(normalPartitions(topic).size(), "partition"),
+            nodes < 2 ? "" : " on " + nodes + " nodes",
+            topic.order().isOrdered() ? ", ordered" : "",
+            topic.isPaused() ? ", paused" : "");
+  }
+
+  private static String retention(AppliedSettings settings) {
+    long bytes = settings.retentionBytes();
+    long ttl = settings.ttlMs();
+    return "finished messages are kept for %s%s; %s%s"
+        .formatted(
+            duration(settings.retentionAgeMs()),
+            bytes == 0 ? "" : " and up to " + Human.size(bytes) + " per partition",
+            limit(settings),
+            ttl == 0 ? "" : "; no message is delivered after " + duration(ttl));
+  }
+
+  /** A sentence on the topic's size on disk; empty unless some of it is compressed or archived. */
   private static Optional<String> space(TopicDescription topic) {
     boolean isPlain = topic.diskBytes() == 0 || topic.diskBytes() >= topic.bytes();
     if (isPlain && topic.archivedBytes() == 0) {
@@ -499,7 +492,8 @@ public final class TopicCommand extends CommandGroup {
     }
     TopicOrder order = topic.order();
     if (topic.isOrderPerNode() && (order.isOrdered() || !sentences.isEmpty())) {
-      sentences.add("order holds per node: publish all messages of a key to the same node");
+      sentences.add(
+          "order is guaranteed only per node: send all messages of a key to the same node");
     }
     if (normalPartitions(topic).stream()
         .anyMatch(row -> row.partition() >= order.keyPartitions())) {
@@ -532,11 +526,8 @@ public final class TopicCommand extends CommandGroup {
       if (topic.partitions().size() > 1) {
         for (Row<PartitionContents> partition : topic.partitions()) {
           String prefix = areSeveral ? "  " + partition.node() + "/" : "  ";
-          String name =
-              prefix
-                  + (isOverflow(partition)
-                      ? "overflow"
-                      : (areSeveral ? "" : "partition ") + partition.partition());
+          String number = (areSeveral ? "" : "partition ") + partition.partition();
+          String name = prefix + (isOverflow(partition) ? "overflow" : number);
           partition.answer().channels().stream()
               .filter(part -> part.channel().equals(sum.channel()))
               .map(part -> new ChannelRow(name, part))

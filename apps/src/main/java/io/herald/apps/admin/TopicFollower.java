@@ -17,8 +17,7 @@ import java.util.function.Predicate;
 
 /**
  * Reads new messages from all partitions of a topic on all nodes, without subscribing to a channel.
- * Uses {@code /message/search}, because {@code /message/read} returns binary frames, which one
- * independent node cannot relay from another.
+ * Uses {@code /message/search}, because nodes cannot relay the binary {@code /message/read}.
  */
 final class TopicFollower {
   /** The most messages to buffer across all partitions, and also to fetch in one request. */
@@ -59,10 +58,9 @@ final class TopicFollower {
     long available = 0;
     for (Row<PartitionContents> row : partitions(describe())) {
       long end = row.answer().nextOffset();
-      cursors.computeIfAbsent(
-                  new PartitionName(row.node(), row.partition()), any -> new Cursor(end))
-              .end =
-          end;
+      PartitionName name = new PartitionName(row.node(), row.partition());
+      Cursor cursor = cursors.computeIfAbsent(name, any -> new Cursor(end));
+      cursor.end = end;
       available += Math.min(count, row.answer().messages());
     }
     toSkip = Math.max(0, available - count);
@@ -116,14 +114,14 @@ final class TopicFollower {
         return;
       }
     }
-    toSkip = 0; // may still be positive, because compaction leaves gaps in the offsets
+    toSkip = 0; // fewer messages may exist than expected, because of compaction
     described.requireAll();
   }
 
   /**
-   * Removes and returns the read position that is recorded for this partition under another node's
-   * name, if any. With a shared store, the contacted node reports all partitions as its own, so a
-   * partition's node name changes when the client fails over to another node.
+   * Removes and returns this partition's read position if it is recorded under another node's name.
+   * That happens when this command fails over to another node, because with a shared store, the
+   * contacted node reports all partitions as its own.
    */
   private Optional<Cursor> moved(PartitionName name, NodeResponses described) {
     return cursors.keySet().stream()

@@ -23,7 +23,6 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code herald trace}: shows a message and its state in each channel. */
 @Command(name = "trace", description = "Show a message and its state in each channel.")
 public final class TraceCommand implements Callable<Integer> {
   private final PrintStream out;
@@ -46,7 +45,7 @@ public final class TraceCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     RequestTarget target = Subject.topic(spec, topic).at("/message/trace").with("id", id);
     NodeResponses found = node.ask(target);
-    node.print( // only one node has this ID, because nodes start at different offsets
+    node.print( // a message ID exists on only one node, so there is nothing to merge
         out, found, Trace.class, (trace, same) -> trace, TraceCommand::lines);
     return 0;
   }
@@ -99,7 +98,7 @@ public final class TraceCommand implements Callable<Integer> {
             .formatted(
                 message.bodyEncoding(),
                 message.bodyTruncated() ? " (truncated)" : "",
-                TextNode.valueOf(message.body()))); // as JSON: no control characters
+                TextNode.valueOf(message.body()))); // JSON escapes control characters
     lines.addAll(TextTable.of(trace.channels().stream().map(Placed::of).toList()).filled().lines());
     List<String> notes = notes(trace);
     if (!notes.isEmpty()) {
@@ -111,14 +110,17 @@ public final class TraceCommand implements Callable<Integer> {
   }
 
   private static String sender(Trace trace) {
-    boolean isRedriven =
-        trace.message().onlyFor().isPresent() && trace.message().publishedBy().equals("unknown");
-    return trace.deadLetter() != null
-        ? "Herald, as a dead letter"
-        : isRedriven ? "a redrive" : trace.message().publishedBy();
+    if (trace.deadLetter() != null) {
+      return "Herald, as a dead letter";
+    }
+    String publisher = trace.message().publishedBy();
+    boolean isRedriven = trace.message().onlyFor().isPresent() && publisher.equals("unknown");
+    return isRedriven ? "a redrive" : publisher;
   }
 
-  /** Sentences about failures and outcomes, with commands that trace the message's other copies. */
+  /**
+   * Describes the message's failures and outcomes, and suggests commands to trace its other copies.
+   */
   private static List<String> notes(Trace trace) {
     List<String> notes = new ArrayList<>();
     TracedDeadLetter own = trace.deadLetter();

@@ -43,7 +43,7 @@ final class Traffic {
   }
 
   /**
-   * A topic.
+   * A topic's statistics, summed over all nodes.
    *
    * @param depth the messages that wait in the topic or in any of its channels
    * @param inRate messages published per second
@@ -64,9 +64,8 @@ final class Traffic {
       boolean isOrdered) {}
 
   /**
-   * A channel.
+   * A channel's statistics, summed over all nodes.
    *
-   * @param consumers the number of connections
    * @param inRate messages received per second
    * @param outRate messages finished per second
    * @param gaveUp messages that clients have probably discarded at their own attempt limit
@@ -136,10 +135,8 @@ final class Traffic {
   }
 
   /**
-   * Reads the statistics.
-   *
-   * @param subject a topic or channel; null for all topics
-   * @param before the previous reading; null if there is none
+   * Reads the statistics of a topic or channel, or of all topics if {@code subject} is null. {@code
+   * before} is the previous reading, or null.
    */
   static Traffic read(NodeOptions node, Subject subject, Traffic before) throws NodeException {
     RequestTarget target = subject == null ? RequestTarget.of("/stats") : subject.at("/stats");
@@ -173,25 +170,8 @@ final class Traffic {
     Traffic earlier = before == null ? this : before;
     List<Channel> own = new ArrayList<>();
     for (Map.Entry<String, Parts> each : channelParts.get(topic).entrySet()) {
-      Parts now = each.getValue();
       Parts then = earlier.channelParts.getOrDefault(topic, new TreeMap<>()).get(each.getKey());
-      own.add(
-          new Channel(
-              topic,
-              each.getKey(),
-              now.sum("depth") + now.sum("blocked_depth"),
-              now.sum("in_flight_count"),
-              now.sum("deferred_count"),
-              now.consumers(),
-              increase(then, now, "message_count") / seconds,
-              increase(then, now, "finish_count") / seconds,
-              now.sum("requeue_count"),
-              now.sum("timeout_count"),
-              now.sum("gave_up_count"),
-              now.isAnywhere("paused"),
-              now.orderBy(),
-              now.sum("blocked_key_count"),
-              now.sum("order_limit_count") > 0));
+      own.add(channel(topic, each.getKey(), then, each.getValue(), seconds));
     }
     Parts now = topicParts.get(topic);
     channels.addAll(own);
@@ -208,6 +188,25 @@ final class Traffic {
                 topic, now.sum("stored_bytes"), now.sum("disk_bytes"), now.sum("archived_bytes")),
             now.isAnywhere("paused"),
             now.isAnywhere("ordered")));
+  }
+
+  private static Channel channel(String topic, String name, Parts then, Parts now, double seconds) {
+    return new Channel(
+        topic,
+        name,
+        now.sum("depth") + now.sum("blocked_depth"),
+        now.sum("in_flight_count"),
+        now.sum("deferred_count"),
+        now.consumers(),
+        increase(then, now, "message_count") / seconds,
+        increase(then, now, "finish_count") / seconds,
+        now.sum("requeue_count"),
+        now.sum("timeout_count"),
+        now.sum("gave_up_count"),
+        now.isAnywhere("paused"),
+        now.orderBy(),
+        now.sum("blocked_key_count"),
+        now.sum("order_limit_count") > 0);
   }
 
   /**
@@ -260,10 +259,7 @@ final class Traffic {
     }
   }
 
-  /**
-   * Whether the subject's paused state equals {@code paused} on every node that has the subject;
-   * false if no node has it.
-   */
+  /** Whether the topic or channel exists, and has this paused state on every node that has it. */
   boolean isPausedEverywhere(Subject subject, boolean paused) {
     List<Parts> parts =
         subject.channel().isEmpty()
@@ -274,9 +270,7 @@ final class Traffic {
             .allMatch(part -> part.path("paused").asBoolean() == paused);
   }
 
-  /**
-   * The number of unfinished messages; {@code subject} must be what these statistics were read for.
-   */
+  /** Counts the unfinished messages of the topic or channel that was passed to {@link #read}. */
   long unfinished(Subject subject) {
     return total(channels, each -> each.inFlight() + each.deferred())
         + (subject.channel().isEmpty()

@@ -35,17 +35,12 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/**
- * {@code herald verify}: checks a node's message counts, the replicas of a store, or a data
- * directory.
- */
 @Command(
     name = "verify",
     description = {
       "Check message counts, replicas or a data directory.",
       "Each channel must account for all of its messages: published ="
-          + " finished + dropped + ready + in flight + deferred + dead-lettered +"
-          + " expired.",
+          + " finished + dropped + ready + in flight + deferred + dead-lettered + expired.",
       "Archived segments must exist, and are read for a few seconds per topic; the next run continues from there.",
       "With --replicas, compare the data on all replicas of a replicated store.",
       "With --data-path, check every checksum in the data directory of a stopped node, and with --archive also in its objects."
@@ -103,8 +98,8 @@ public final class VerifyCommand implements Callable<Integer> {
         return verifyReplicas();
       }
       return dataPath == null ? verifyCounts() : verifyStore();
-    } catch (NodeException | DataDirectoryException rejection) {
-      err.println("herald: " + rejection.getMessage());
+    } catch (NodeException | DataDirectoryException failure) {
+      err.println("herald: " + failure.getMessage());
       return NOT_ASKED;
     } catch (IOException unreadable) {
       err.println(
@@ -384,12 +379,11 @@ public final class VerifyCommand implements Callable<Integer> {
                   seen.snapshots()));
       if (seen.waitingBatches() > 0) {
         out.println(
-            ("%d batches in the commit log will be written to their logs at the next"
-                        + " start, which may repair")
-                    .formatted(seen.waitingBatches())
-                + " damage at the ends of logs");
+            seen.waitingBatches()
+                + " batches in the commit log will be written to their logs at the next start,"
+                + " which may repair damage at the ends of logs");
       }
-      out.println(isClean ? "nothing is damaged" : seen.damagedPlaces() + " damaged places");
+      out.println(isClean ? "nothing is damaged" : seen.damagedPlaces() + " damaged locations");
     }
   }
 }

@@ -49,10 +49,7 @@ public final class CassandraJvm {
 
   private CassandraJvm() {}
 
-  /**
-   * Writes the configuration and returns the command; an IOException has a one-line message for the
-   * user.
-   */
+  /** Writes the configuration files and returns the command. */
   public static List<String> command(CassandraOptions options, Path java) throws IOException {
     Path library = library();
     ConfigFiles files = ConfigFiles.write(options);

@@ -31,10 +31,7 @@ public record CassandraOptions(
     BATCH("commitlog_sync: batch"),
     /** Acknowledges after an fsync that is delayed by 5 ms to include further writes. */
     GROUP("commitlog_sync: group\ncommitlog_sync_group_window: 5ms"),
-    /**
-     * Acknowledges before the fsync, which follows within a second. A power failure can lose
-     * acknowledged writes.
-     */
+    /** Acknowledges up to a second before the fsync, so a power failure can lose writes. */
     PERIODIC("commitlog_sync: periodic\ncommitlog_sync_period: 1000ms");
 
     private final String yaml;

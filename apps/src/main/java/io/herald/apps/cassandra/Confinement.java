@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Restricts the Cassandra server on Linux by prefixing its command line. The prefix drops the
- * privilege to lock memory, because Cassandra would lock all of it and double its footprint. It
- * also has the server killed when its parent dies.
+ * Builds a Linux command prefix that restricts the Cassandra server. The prefix drops the privilege
+ * to lock memory, because Cassandra would otherwise lock all its memory and double its footprint.
+ * The prefix also makes the kernel kill the server when its parent dies.
  */
 public final class Confinement {
   private static final List<String> NO_MEMORY_LOCK =

@@ -1,4 +1,2 @@
-/**
- * {@code herald cassandra}: a single-node Cassandra server, for trying Herald out and for tests.
- */
+/** {@code herald cassandra}: a single-node Cassandra server, for trials and tests. */
 package io.herald.apps.cassandra;

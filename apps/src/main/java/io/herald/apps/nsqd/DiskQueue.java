@@ -160,9 +160,7 @@ final class DiskQueue implements Closeable {
     fileBytes = channel.position(at).size();
   }
 
-  /**
-   * Reads the header at the current offset {@code at}; empty unless a whole record starts there.
-   */
+  /** Reads the header at {@code at}, the current offset; empty if no whole record starts there. */
   private Optional<Header> header(long at) throws IOException {
     if (fileBytes - at < HEADER_BYTES) {
       return Optional.empty();

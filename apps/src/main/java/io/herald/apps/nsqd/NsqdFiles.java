@@ -105,7 +105,7 @@ final class NsqdFiles {
   private void add(String name, boolean isPaused, boolean isListed) {
     String[] parts = name.split(":", 2);
     for (String part : parts) {
-      if (!TopicName.isValid(part) || new TopicName(part).isEphemeral()) { // channels: same rules
+      if (!TopicName.isValid(part) || new TopicName(part).isEphemeral()) { // checks channels too
         warnings.accept(
             "not importing nsqd's queue " + name + ": its name is ephemeral or invalid");
         return;
@@ -125,7 +125,6 @@ final class NsqdFiles {
     return List.copyOf(queues.values());
   }
 
-  /** Opens a queue; see {@link DiskQueue#start}. */
   DiskQueue read(Queue queue, Optional<DiskQueue.Mark> last, long bodyBytesMax) throws IOException {
     var files = dataFiles.getOrDefault(queue.name(), Collections.emptyNavigableMap());
     DiskQueue reader = new DiskQueue(files, bodyBytesMax, warnings);

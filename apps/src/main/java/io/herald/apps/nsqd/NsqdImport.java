@@ -55,9 +55,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Imports nsqd's topics, channels and messages, except those that the {@link ImportLog} lists as
- * already imported. The same logic therefore handles the first start, an interrupted import, later
- * starts, and a start after nsqd has run again. The import uses only ordinary broker requests, so
- * it works with every store (decision 84).
+ * already imported. It can therefore run at every start, and resumes an interrupted import. It uses
+ * only ordinary broker requests, so it works with every store (decision 84).
  *
  * <pre>
  *   all topics:  create the topic and its channels ─► pause channels
@@ -223,7 +222,7 @@ public final class NsqdImport {
   private void importPending() throws IOException {
     int topics = pending.size();
     LOG.info("Importing {} topics from nsqd's files in {}", topics, files.directory());
-    pending.forEach(this::create); // all up front, since clients may be publishing already
+    pending.forEach(this::create); // create all topics first: clients may be publishing already
     long messages = 0;
     for (TopicName topic : List.copyOf(pending.keySet())) {
       messages += importTopic(topic, pending.get(topic));
@@ -262,15 +261,13 @@ public final class NsqdImport {
         .allMatch(range -> range.firstPublishedAt().filter(started::isAfter).isEmpty());
   }
 
-  /**
-   * Creates a channel at the oldest message, so that it also gets what clients published already.
-   */
+  /** Creates a channel that also gets the messages that clients have already published. */
   private void createAtOldest(TopicName topic, ChannelName channel) {
     try {
       change(topic, new CreateChannel(channel, List.of(new PartitionOffset(0, 0))));
-    } catch (BrokerException rejection) {
-      if (rejection.reason() != BrokerException.Reason.CHANNEL_EXISTS) {
-        throw rejection;
+    } catch (BrokerException error) {
+      if (error.reason() != BrokerException.Reason.CHANNEL_EXISTS) {
+        throw error;
       }
     }
   }
@@ -283,7 +280,7 @@ public final class NsqdImport {
     return queue.isPaused() != log.of(queue).paused().orElse(false);
   }
 
-  /** Imports a topic; returns its number of imported messages, including interrupted attempts. */
+  /** Imports a topic. Returns the total number of imported messages, including earlier runs. */
   private long importTopic(TopicName topic, List<Queue> queues) throws IOException {
     Map<String, String> ranges = new TreeMap<>();
     long messages = 0;
@@ -298,7 +295,7 @@ public final class NsqdImport {
     }
     for (Queue queue : queues) {
       if (queue.channel().isEmpty()) {
-        if (hasNewPause(queue)) { // only now, so that the channels' imported messages still flow
+        if (hasNewPause(queue)) { // pause only after the channel queues are imported
           change(topic, new PauseTopic(queue.isPaused()));
         }
         messages += importQueue(queue);
@@ -328,9 +325,7 @@ public final class NsqdImport {
     return log.of(queue).offsets().offsetCount();
   }
 
-  /**
-   * Reads the next batch. It depends only on the reader's position, so a retry gets the same batch.
-   */
+  /** Reads the next batch. Its size must be deterministic, so that a retry is deduplicated. */
   private static List<Message> batch(DiskQueue reader) throws IOException {
     List<Message> batch = new ArrayList<>();
     for (long bytes = 0; bytes < BATCH_BYTES; ) {
@@ -381,25 +376,24 @@ public final class NsqdImport {
         CompletableFuture.anyOf(ended, reply).join();
         return reply.join();
       } catch (CompletionException failure) {
-        if (!(BrokerException.unwrap(failure) instanceof BrokerException rejection)) {
+        if (!(BrokerException.unwrap(failure) instanceof BrokerException error)) {
           throw failure.getCause() instanceof RuntimeException cause ? cause : failure;
         }
         if (!isShared()
-            || !isTemporary(rejection)
+            || !isTemporary(error)
             || System.nanoTime() - begun > RETRY_LIMIT.toNanos()) {
-          throw new BrokerException(
-              rejection.reason(), "topic " + topic + ": " + rejection.getMessage());
+          throw new BrokerException(error.reason(), "topic " + topic + ": " + error.getMessage());
         }
         if (progressLines.suffix(System.nanoTime()) != null) {
-          LOG.warn("topic {}: retrying the import from nsqd: {}", topic, rejection.getMessage());
+          LOG.warn("topic {}: retrying the import from nsqd: {}", topic, error.getMessage());
         }
         LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
       }
     }
   }
 
-  private static boolean isTemporary(BrokerException rejection) {
-    return switch (rejection.reason()) {
+  private static boolean isTemporary(BrokerException error) {
+    return switch (error.reason()) {
       case NOT_STORED, NOT_AVAILABLE, OUTCOME_UNKNOWN -> true;
       default -> false;
     };

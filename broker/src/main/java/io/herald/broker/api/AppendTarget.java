@@ -1,8 +1,8 @@
 package io.herald.broker.api;
 
 /**
- * Where an append is to be stored. The overflow is a topic's extra partition for low-priority
- * messages, such as those above the publish limit.
+ * Where an append is to be stored. The overflow partition is a topic's extra partition for
+ * low-priority messages, such as those above the publish limit.
  */
 public enum AppendTarget {
   /** In the partition that receives the append. */

@@ -33,12 +33,12 @@ public final class ChannelProtocol {
   /**
    * Forwards a consumer's FIN, REQ, TOUCH and RDY commands.
    *
-   * @param writtenBytes message bytes written to the consumer's socket since the previous command
+   * @param writtenBytes message bytes written to the consumer's socket since its previous Settle
    */
   public record Settle(long consumer, Settlement settlement, long writtenBytes)
       implements Command, NodeMessage {}
 
-  /** Announces new messages, which end before {@code tail}. */
+  /** Announces a newly stored batch; {@code tail} is the log end offset after it. */
   public record TailAdvanced(MessageBatch batch, long tail) implements Command {}
 
   /**
@@ -54,14 +54,14 @@ public final class ChannelProtocol {
   /** Drops all messages below {@code upTo}, because the topic has reached its size limit. */
   public record Drop(long upTo) implements Command {}
 
-  /** Carries all offsets that an operator has declared lost, which the channel skips. */
+  /** Gives the channel all offsets that operators have declared lost, so that it skips them. */
   public record Lost(OffsetRanges offsets) implements Command {}
 
   /** Requests the set of messages that the channel still needs. */
   public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
   /**
-   * Asks when the channel next has work to do even if no client uses it. The reply is in epoch
+   * Asks when the channel must next run even if no client uses it. The reply is in epoch
    * milliseconds: 0 if the channel must keep running, and Long.MAX_VALUE for never.
    */
   public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
@@ -69,8 +69,7 @@ public final class ChannelProtocol {
   /**
    * Gives the channel its current topic and channel settings.
    *
-   * @param foreign the offsets of messages that were imported from other channels' nsqd queues, and
-   *     that this channel must not deliver
+   * @param foreign offsets to skip, because they were imported from nsqd for other channels
    */
   public record Configured(TopicSettings topic, ChannelSettings channel, OffsetRanges foreign)
       implements Command {
@@ -80,8 +79,8 @@ public final class ChannelProtocol {
   }
 
   /**
-   * Moves the channel to another node: stores the progress, tells the consumers to resubscribe,
-   * replies and stops.
+   * Stops the channel so that it can move to another node. The channel first stores its progress
+   * and tells its consumers to resubscribe.
    */
   public record Move(ActorRef<Done> replyTo) implements Command {}
 

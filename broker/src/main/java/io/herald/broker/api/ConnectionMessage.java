@@ -54,14 +54,14 @@ public sealed interface ConnectionMessage {
 
     /** The append was not acknowledged. */
     sealed interface Failed extends AppendReply {
-      /** The protocol-independent error for the publisher. */
-      BrokerException rejection();
+      /** The error to report to the publisher, whichever protocol it uses. */
+      BrokerException error();
     }
 
     /** The messages are not stored, so it is safe to publish them again. */
     record Rejected(long token, String reason) implements Failed {
       @Override
-      public BrokerException rejection() {
+      public BrokerException error() {
         return BrokerException.notStored(reason);
       }
     }
@@ -69,15 +69,12 @@ public sealed interface ConnectionMessage {
     /** It is unknown whether the messages are stored. */
     record Unconfirmed(long token, String reason) implements Failed {
       @Override
-      public BrokerException rejection() {
+      public BrokerException error() {
         return BrokerException.unknown(reason);
       }
     }
 
-    /**
-     * The partition is not accepting appends because it is moving or its topic was deleted. Nothing
-     * was stored.
-     */
+    /** Nothing was stored, because the partition is moving or its topic was deleted. */
     record TopicGone(long token) implements AppendReply {}
   }
 
@@ -94,7 +91,7 @@ public sealed interface ConnectionMessage {
   /** Partitions were added to a topic. Its consumers subscribe to the new ones. */
   record TopicExpanded(TopicName topic, TopicSpec spec) implements Message {}
 
-  /** The partition has accepted the subscription. Settlements go to {@code channel}. */
+  /** The partition has accepted the subscription. FIN, REQ, TOUCH and RDY go to {@code channel}. */
   record Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel)
       implements Message, NodeMessage {}
 
@@ -106,9 +103,9 @@ public sealed interface ConnectionMessage {
       implements ChannelMessage {}
 
   /**
-   * The subscription was rejected.
+   * The subscription has failed.
    *
-   * @param partition the rejecting partition, or {@link #WHOLE}
+   * @param partition the partition that reports the failure, or {@link #WHOLE}
    * @param isFinal whether retrying is pointless because the channel was deleted
    */
   record SubscribeFailed(int partition, String reason, boolean isFinal)
@@ -116,12 +113,12 @@ public sealed interface ConnectionMessage {
     /** A partition index that stands for the whole channel. */
     public static final int WHOLE = -1;
 
-    /** Creates a rejection for a subscription that did not reach any partition. */
+    /** Creates a failure for a subscription that did not reach any partition. */
     public SubscribeFailed(String reason) {
       this(WHOLE, reason);
     }
 
-    /** A retryable rejection. */
+    /** Creates a failure that the connection may retry. */
     public SubscribeFailed(int partition, String reason) {
       this(partition, reason, false);
     }
@@ -186,7 +183,7 @@ public sealed interface ConnectionMessage {
   /** The partition now has messages waiting because no consumer has capacity. */
   record MoreWaits(int partition) implements ChannelMessage {}
 
-  /** {@code ConnectionContext.administration} has applied the client's administrative command. */
+  /** The client's administrative command, such as creating a topic, has been applied. */
   enum Administered implements Message {
     INSTANCE
   }

@@ -4,13 +4,14 @@ import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.cluster.runtime.Timeouts;
 import java.time.Duration;
 import java.util.function.Consumer;
 
 /** Replies once, after a given number of confirmations. */
 public final class Countdown {
-  /** Timeout; longer than any caller waits for the reply. */
-  private static final Duration LIMIT = Duration.ofMinutes(5);
+  /** Stops the actor once no caller can still be waiting for the reply. */
+  private static final Duration LIMIT = Timeouts.HTTP_REQUEST.multipliedBy(5);
 
   private enum TooLate {
     INSTANCE

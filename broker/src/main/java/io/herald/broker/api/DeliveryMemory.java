@@ -2,8 +2,8 @@ package io.herald.broker.api;
 
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.name.TopicName;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Limits deliveries as the memory budget {@link HeapBudget#DELIVERIES} fills up. A channel charges
@@ -22,17 +22,12 @@ public final class DeliveryMemory {
 
   private final long smallBytes = HeapBudget.DELIVERIES.bytesMax() / 4 * 3;
 
-  /**
-   * How long {@code isWanted} can stay true after a delivery had to wait for memory. Must exceed
-   * the interval at which waiting channels retry, so that it stays true between their retries.
-   */
-  private static final long RECENT_NANOS = TimeUnit.SECONDS.toNanos(2);
+  private static final long RECENT_NANOS = Timeouts.MEMORY_WANTED.toNanos();
 
-  private static volatile long rejectedNanos = NodeClock.monotonicNanos() - RECENT_NANOS;
+  private static volatile long shortageNanos = NodeClock.monotonicNanos() - RECENT_NANOS;
 
   private final HeapBudget budget;
 
-  /** Creates the policy for the messages of one topic. */
   public DeliveryMemory(TopicName topic) {
     this.budget = HeapBudget.DELIVERIES.of(topic);
   }
@@ -43,8 +38,8 @@ public final class DeliveryMemory {
   }
 
   /**
-   * Whether the topic stays within its guaranteed minimum of memory. Only then may the flow-control
-   * windows of its remote consumers grow.
+   * Whether the topic uses no more delivery memory than every topic is guaranteed. Only then may
+   * the flow-control windows of its consumers on other nodes grow.
    */
   public boolean isWithinMinimum() {
     return budget.isGuaranteed(0);
@@ -52,7 +47,7 @@ public final class DeliveryMemory {
 
   /** Whether messages have recently had to wait for memory. */
   public boolean isWanted() {
-    return isLow() && NodeClock.monotonicNanos() - rejectedNanos < RECENT_NANOS;
+    return isLow() && NodeClock.monotonicNanos() - shortageNanos < RECENT_NANOS;
   }
 
   /** How many messages of this size a channel may deliver in one batch; may be 0. */
@@ -61,7 +56,7 @@ public final class DeliveryMemory {
       return Integer.MAX_VALUE;
     }
     if (messageBytes > HeapBudget.BLOCK_BYTES || !budget.fits(0)) {
-      rejectedNanos = NodeClock.monotonicNanos();
+      shortageNanos = NodeClock.monotonicNanos();
       budget.reportShortage();
       return 0;
     }
@@ -69,7 +64,7 @@ public final class DeliveryMemory {
   }
 
   /** See {@link HeapBudget#recount}. */
-  public long recount(long counted, long held) {
-    return budget.recount(counted, held);
+  public long recount(long counted, long actual) {
+    return budget.recount(counted, actual);
   }
 }

@@ -17,8 +17,7 @@ import java.util.function.IntConsumer;
 /**
  * Messages in the form of frames, ready to be appended.
  *
- * @param isForOverflow whether the publish limit has diverted them to the topic's overflow
- *     partition
+ * @param isForOverflow whether the publish limit has diverted them to the overflow partition
  */
 public record FramedMessages(
     byte[] frames,
@@ -32,11 +31,7 @@ public record FramedMessages(
     this(frames, count, bodyBytes, deferrals, metadata, false);
   }
 
-  /**
-   * Converts message bodies to frames.
-   *
-   * @param deferMillis delay of the messages; 0 = none
-   */
+  /** Converts message bodies to frames; {@code deferMillis} is their delay, or 0. */
   public static FramedMessages of(List<byte[]> bodies, long deferMillis, PublishMetadata metadata) {
     int bodyBytes = 0;
     for (byte[] body : bodies) {
@@ -67,8 +62,8 @@ public record FramedMessages(
   }
 
   /**
-   * Whether these messages belong in the overflow partition. Priority headers are ignored for dead
-   * letters and redriven messages, which have no publisher.
+   * Whether these messages belong in the topic's partition for low-priority messages. Priority
+   * headers are ignored for dead letters and redriven messages, which have no publisher.
    */
   public boolean isLowPriority(OpenTopic topic) {
     return isForOverflow

@@ -27,7 +27,6 @@ public record HeaderFilter(
   /** Estimated memory of a condition's objects, excluding its characters. */
   private static final int CONDITION_BYTES = 256;
 
-  /** A filter without conditions. */
   public static HeaderFilter ofTag(String tag) {
     return new HeaderFilter(tag, List.of(), false, false);
   }
@@ -55,10 +54,7 @@ public record HeaderFilter(
       return kind == Kind.GLOB ? regex(value) : value;
     }
 
-    /**
-     * Converts a glob to a regex. Supports {@code *}, {@code ?}, <code>[a-z]</code> and <code>{a,b}
-     * </code>.
-     */
+    /** Converts a glob with {@code * ? [a-z] {a,b}} to a regex. */
     private static String regex(String glob) {
       StringBuilder regex = new StringBuilder("(?s)"); // wildcards match line breaks
       boolean isInBraces = false;
@@ -87,8 +83,7 @@ public record HeaderFilter(
   /**
    * A filter as a function of a message's headers.
    *
-   * @param instructions the size of its regexes, which bounds the number of steps per header
-   *     character
+   * @param instructions the size of its regexes, which bounds the matching steps per character
    */
   public record Compiled(Predicate<Map<String, String>> predicate, int instructions) {
     public boolean test(Map<String, String> headers) {

@@ -3,7 +3,7 @@ package io.herald.broker.api;
 import akka.actor.typed.ActorSystem;
 import java.time.Duration;
 
-/** How long a topic or partition runs without clients or due work before it is passivated. */
+/** How long a topic or partition may stay unused before its actor stops to save memory. */
 public final class IdleTimeout {
   public static final String PATH = "herald.topic-idle-timeout";
 

@@ -11,9 +11,9 @@ import java.util.stream.Stream;
 /**
  * The messages of a partition that must be retained for one or more channels.
  *
- * @param unfinished unfinished messages that have been read, except parked ones
- * @param parked for each cursor, the spans of deferred messages that wait in the log instead of in
- *     memory; finding the individual messages requires reading the log
+ * @param unfinished offsets that have been read but not finished, except parked ones
+ * @param parked for each channel cursor, the offset ranges with deferred messages that are not
+ *     tracked individually, and are read from the log again when they are due
  * @param readTo all messages at or after this offset are also needed
  */
 public record NeededMessages(
@@ -63,16 +63,15 @@ public record NeededMessages(
   }
 
   /**
-   * Estimates the number of needed messages that channels have already read: the unfinished ones
-   * plus the parked (deferred) ones. Uses the largest parked count of any channel rather than the
-   * sum, because channels mostly park the same messages.
+   * Estimates how many messages have been read but are still unfinished or deferred. Channels
+   * mostly have the same deferred messages, so only the highest count of any channel is included.
    */
   public long readCount() {
     return unfinished.offsetCount()
         + parked.stream().mapToLong(DeferredSpan::count).max().orElse(0);
   }
 
-  /** Whether a message may be in a parked span; {@code dueMillis} is its due time in the log. */
+  /** Whether a message with this offset and due time may be in one of the {@code parked} ranges. */
   public boolean isParked(long offset, long dueMillis) {
     return parked.stream().flatMap(List::stream).anyMatch(span -> span.contains(offset, dueMillis));
   }

@@ -8,7 +8,6 @@ import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -27,12 +26,10 @@ public final class PartitionProtocol {
    * Stores messages atomically.
    *
    * @param token identifies this append in the reply
-   * @param frames complete frames without ID and timestamp; must not be modified afterwards
+   * @param frames complete frames without ID and timestamp; must not be modified afterward
    * @param count number of messages, at least 1
-   * @param bodyBytes total size of the message bodies
    * @param deferrals the deferred messages by index in this append, starting at 0. They have delays
    *     in milliseconds, from which the partition's node calculates due times with its own clock
-   * @param metadata publisher, deduplication key and audience
    * @param target {@link AppendTarget#DIRECT}, unless the append has a deduplication key and the
    *     topic has an overflow partition
    * @param forwarder the partition that forwards the append to the overflow partition, or {@link
@@ -50,7 +47,7 @@ public final class PartitionProtocol {
       ActorRef<AppendReply> replyTo)
       implements Command {
 
-    /** Creates an append that is stored directly in the partition that receives it. */
+    /** Creates an append that is never forwarded to the overflow partition. */
     public Append(
         long token,
         byte[] frames,
@@ -72,9 +69,8 @@ public final class PartitionProtocol {
     }
 
     /**
-     * Whether the broker itself moves these messages between topics, as dead letters or by a
-     * redrive. The originals cannot be deleted until the copies are stored, so the copies may use
-     * the disk reserve.
+     * Whether these messages are dead letters or redriven messages. They may use the reserved disk
+     * space, because the originals cannot be deleted until these copies are stored.
      */
     public boolean isInternal() {
       return metadata.publisher().isEmpty();
@@ -94,10 +90,7 @@ public final class PartitionProtocol {
       return frames.length + metadata.headers().sizeBytes();
     }
 
-    /**
-     * Replies that the publisher may retry on another partition, or on a new topic with the same
-     * name.
-     */
+    /** Replies that nothing was stored, and that the publisher may look up the topic and retry. */
     public void redirect() {
       replyTo.tell(new AppendReply.TopicGone(token));
     }
@@ -107,12 +100,10 @@ public final class PartitionProtocol {
       replyTo.tell(new AppendReply.Rejected(token, reason));
     }
 
-    /** Replies that the outcome of the append is unknown. */
     public void failWithUnknownOutcome(String reason) {
       replyTo.tell(new AppendReply.Unconfirmed(token, reason));
     }
 
-    /** A copy of this append with a different reply recipient. */
     public Append withReplyTo(long otherToken, ActorRef<AppendReply> other) {
       return forwardedBy(forwarder, otherToken, other);
     }
@@ -123,12 +114,7 @@ public final class PartitionProtocol {
     }
   }
 
-  /**
-   * Identifies the partition, and its leader epoch, that forwards an append to the overflow
-   * partition.
-   *
-   * @param epoch see {@link LeaderEpoch#epoch}
-   */
+  /** The partition that forwards an append to the overflow partition, with its leader epoch. */
   public record Forwarder(int partition, long epoch) {
     public static final Forwarder NONE = new Forwarder(-1, 0);
   }
@@ -155,8 +141,8 @@ public final class PartitionProtocol {
   /**
    * Sends a request to the partition or one of its channels.
    *
-   * @param revision the topic's revision when it sent the request; the request may arrive after
-   *     later revisions
+   * @param revision the version of the topic's state when it sent the request; the partition may
+   *     already have a newer one
    */
   public record Ask(PartitionRequest request, long revision, ActorRef<PartitionReply> replyTo)
       implements Command, NodeMessage {}
@@ -167,20 +153,17 @@ public final class PartitionProtocol {
    */
   public record Converge(TopicState topic) implements Command, NodeMessage {}
 
-  /**
-   * Purges all of the partition's data. The partition's parent actor sends this when the topic's
-   * state shows that the partition has been deleted.
-   */
+  /** Purges all of the partition's data. Sent after the topic has been marked as deleted. */
   public record Delete(ActorRef<Done> replyTo) implements Command {}
 
   /** Completes the current write and stops, because the partition moves or the node stops. */
   public record HandOff(ActorRef<Done> replyTo) implements Command {}
 
   /**
-   * Stops the channels and redirects all further appends, if the partition is idle. The reply is
-   * {@link TopicProtocol.PartitionIdle}.
+   * If the partition is idle, stops its channels and stores no further appends. The reply is {@link
+   * TopicProtocol.PartitionIdle}.
    *
-   * @param revision the revision of the topic's state that the partition must have applied
+   * @param revision the version of the topic's state that the partition must have applied
    * @param unusedMillis how long the partition must have been unused by clients
    * @param isQuery if true, the partition only does the work that is due and reports whether it is
    *     idle, without stopping; such a query must precede the real command

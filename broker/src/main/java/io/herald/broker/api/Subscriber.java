@@ -8,12 +8,9 @@ import io.herald.protocol.message.Headers;
  * A consumer that is subscribed to a channel.
  *
  * @param messageTimeoutMillis time after which an unfinished message is requeued
- * @param headers the format in which the consumer receives headers
- * @param isPolled whether the consumer is a polling client, which has no connection and settles
- *     messages with separate requests
- * @param isDeadLetterDenied whether the consumer lacks permission to publish to the channel's
- *     default dead-letter topic; if so, its messages are dead-lettered only if an admin has
- *     configured dead-lettering
+ * @param isPolled whether the consumer polls with separate requests instead of keeping a connection
+ * @param isDeadLetterDenied whether the consumer may not publish to the default dead-letter topic;
+ *     if so, its messages are dead-lettered only if an admin has configured dead-lettering
  */
 public record Subscriber(
     long id,
@@ -33,10 +30,7 @@ public record Subscriber(
   /** The smaller limit on queued bytes that applies while the node is low on memory. */
   public static final int UNWRITTEN_BYTES_SHORT = 32 << 10;
 
-  /**
-   * A connection notifies the channel each time it has written this many bytes, because the channel
-   * may have stopped delivering at the limit on queued bytes.
-   */
+  /** After writing this many bytes, a connection asks the channel for more messages. */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
   /** Percentage of the messages to deliver; 0 = all. */
@@ -44,7 +38,6 @@ public record Subscriber(
     return stats.identity().sampleRate();
   }
 
-  /** Whether the consumer is connected to this node. */
   public boolean isLocal() {
     return connection.path().address().hasLocalScope();
   }

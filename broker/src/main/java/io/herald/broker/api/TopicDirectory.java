@@ -36,12 +36,10 @@ public final class TopicDirectory {
   /**
    * A topic that accepts publishes.
    *
-   * @param spec how publishes are routed to its partitions
    * @param ordersByKey whether the topic or one of its channels is ordered by partition keys
-   * @param settings the topic's current settings
-   * @param partitions the available partitions by index; at least one besides the overflow
-   * @param nearest the available partitions on this node or, if there are none, all available
-   *     partitions; never the overflow
+   * @param partitions the available partitions; at least one besides the overflow partition
+   * @param nearest the available partitions on this node or, if there are none, on all nodes; never
+   *     the overflow partition
    */
   public record OpenTopic(
       TopicName name,
@@ -70,22 +68,17 @@ public final class TopicDirectory {
       return local.isEmpty() ? normal : local;
     }
 
-    /**
-     * Whether a publish belongs in the overflow partition: the topic is configured to overflow, and
-     * all messages are marked as low priority.
-     */
+    /** Whether the topic's policy is OVERFLOW and all messages of a publish have low priority. */
     public boolean isLowPriority(Headers headers, int count) {
       return settings.whenLimited() == WhenLimited.OVERFLOW && headers.areLowPriority(count);
     }
 
     /**
-     * Selects a partition for a publish.
+     * Selects a partition for a publish; null if that partition is unavailable.
      *
      * @param index the result of {@link PartitionChoice}
-     * @param publisher any number. If any partition is acceptable, publishers are distributed over
-     *     the partitions on this node, or over all partitions if it has none. Each publisher keeps
-     *     its partition until partitions move
-     * @return null if the partition is not available now
+     * @param publisher a number that identifies the publisher. If any partition will do, it spreads
+     *     the publishers over the {@link #nearest} partitions
      */
     public PartitionRef partition(int index, long publisher) {
       if (index == PartitionChoice.ANY) {
@@ -100,13 +93,7 @@ public final class TopicDirectory {
     }
   }
 
-  /**
-   * A partition of a topic, as seen from one node.
-   *
-   * @param index the zero-based partition index
-   * @param actor the partition, or its proxy on this node
-   * @param isLocal whether it is on this node
-   */
+  /** A partition of a topic. Unless {@code isLocal}, {@code actor} is its proxy on this node. */
   public record PartitionRef(
       int index, ActorRef<PartitionProtocol.Command> actor, boolean isLocal) {
     public boolean isOverflow() {
@@ -116,10 +103,7 @@ public final class TopicDirectory {
 
   private record Entry(OpenTopic topic, Runnable onUse) {}
 
-  /**
-   * The topic, or null if it is not open. Marks the topic as in use, so that this node does not
-   * discard its cached routes to the topic's partitions.
-   */
+  /** The topic, or null if it is not open. The call keeps the topic from being closed as idle. */
   public OpenTopic find(TopicName name) {
     Entry entry = topics.get(name);
     if (entry == null) {
@@ -129,9 +113,7 @@ public final class TopicDirectory {
     return entry.topic();
   }
 
-  /**
-   * Like {@link #find}, but if the topic exists and is not open, starts opening it for later calls.
-   */
+  /** Like {@link #find}, but also starts opening an existing topic, so that later calls find it. */
   public OpenTopic findOrOpen(TopicName name) {
     OpenTopic topic = find(name);
     if (topic == null && opener != null) {
@@ -140,10 +122,7 @@ public final class TopicDirectory {
     return topic;
   }
 
-  /**
-   * The overflow partition of a topic, or null if it is not available now. A topic that this node
-   * does not use yet is opened, but never created.
-   */
+  /** A topic's overflow partition, or null if it is unavailable. Never creates the topic. */
   public ActorRef<PartitionProtocol.Command> overflowOf(TopicName name) {
     OpenTopic topic = findOrOpen(name);
     if (topic == null) {
@@ -162,15 +141,13 @@ public final class TopicDirectory {
     opener = topicsOfTheNode;
   }
 
-  /** Sets the source of {@link #unavailableReason}. */
   public void unavailableReasons(Function<TopicOrPartition, Optional<String>> source) {
     unavailable = source;
   }
 
   /**
    * The reason why the topic or one of these partitions is unavailable, so that callers need not
-   * wait for it. The topic is always checked, because partitions cannot start without it. See
-   * {@link Leadership#unavailableReason}.
+   * wait for it. See {@link Leadership#unavailableReason}.
    */
   public Optional<String> unavailableReason(TopicName topic, int... partitions) {
     Optional<String> reason = unavailable.apply(TopicOrPartition.of(topic));
@@ -185,20 +162,16 @@ public final class TopicDirectory {
     return rejection;
   }
 
-  /** Makes partitions on this node reject publishes from clients with this reason. */
   public void rejectPublishes(String reason) {
     rejection = reason;
   }
 
-  /**
-   * The partitions that run on this node, including those that clients reach only through other
-   * nodes.
-   */
+  /** The partitions that run on this node, even if none of this node's clients uses them. */
   public Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> localPartitions() {
     return new HashMap<>(running);
   }
 
-  /** Records whether a partition has recovered and is still running. */
+  /** Adds a recovered partition to {@link #localPartitions}, or removes a stopped one. */
   public void runs(
       ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key, boolean isRunning) {
     var unused = isRunning ? running.put(partition, key) : running.remove(partition);
@@ -224,9 +197,7 @@ public final class TopicDirectory {
     add(topic, () -> {});
   }
 
-  /**
-   * Adds a topic. {@code onUse} runs in each {@link #find}, so it must be cheap and thread-safe.
-   */
+  /** Adds a topic. Each {@link #find} runs {@code onUse}, which must be cheap and thread-safe. */
   public void add(OpenTopic topic, Runnable onUse) {
     topics.put(topic.name(), new Entry(topic, onUse));
   }
@@ -260,21 +231,16 @@ public final class TopicDirectory {
     /** Used in place of an index to mean any partition. */
     public static final int ANY = -1;
 
-    /**
-     * The partition for HTTP publishes to an ordered topic. All HTTP requests count as one
-     * publisher, so they share a partition.
-     */
+    /** The partition for all HTTP publishes to an ordered topic, which count as one publisher. */
     private static final int PARTITION_OF_REQUESTS = 0;
 
     private PartitionChoice() {}
 
     /**
-     * The partition for a publish over a connection. A partition number in the command applies
-     * unless a key selects the partition.
+     * The partition index, or {@link #ANY}, for a publish over a connection. A partition number in
+     * the command applies unless a key selects the partition.
      *
      * @param clientId the name from IDENTIFY, which clients may share; empty before IDENTIFY
-     * @param connection the number of the connection
-     * @return an index, or {@link #ANY}
      */
     public static int forConnection(
         TopicSpec topic, PublishOptions options, String clientId, long connection) {
@@ -295,11 +261,9 @@ public final class TopicDirectory {
     }
 
     /**
-     * The partition for a publish that arrives over HTTP or from the broker itself.
+     * The partition index, or {@link #ANY}, for a publish over HTTP or from the broker itself.
      *
-     * @param wanted the index that the request specifies; ignored if the topic has no such
-     *     partition
-     * @return an index, or {@link #ANY}
+     * @param wanted the index in the request; ignored if the topic has no such partition
      */
     public static int forRequest(TopicSpec topic, PublishOptions options, int wanted) {
       if (topic.has(wanted)) {
@@ -310,18 +274,14 @@ public final class TopicDirectory {
           : byKeys(topic, options);
     }
 
-    /**
-     * The partition that receives a publish, taking the priority of the publish into account.
-     *
-     * @param index the partition that would receive it at normal priority, or {@link #ANY}
-     */
+    /** The overflow partition for a low-priority publish with no dedup key; else {@code index}. */
     public static int withPriority(TopicSpec topic, int index, boolean hasDedupKey, boolean isLow) {
       return isLow && topic.hasOverflow() && !hasDedupKey ? MessageId.OVERFLOW_PARTITION : index;
     }
 
     /**
-     * Where a publish is stored: directly in the partition that receives it or, if it has a
-     * deduplication key and the topic has an overflow partition, according to its priority.
+     * Selects where a publish is stored. If it has a deduplication key and the topic has an
+     * overflow partition, its priority decides. Otherwise, the receiving partition stores it.
      */
     public static AppendTarget target(TopicSpec topic, boolean hasDedupKey, boolean isLow) {
       if (!hasDedupKey || !topic.hasOverflow()) {
@@ -330,10 +290,7 @@ public final class TopicDirectory {
       return isLow ? AppendTarget.OVERFLOW : AppendTarget.NORMAL;
     }
 
-    /**
-     * Whether only the deduplication key determines the partition, so that a different key could
-     * reach a different partition.
-     */
+    /** Whether the publish's partition is chosen by its deduplication key. */
     public static boolean isByDedupKey(TopicSpec topic, PublishOptions options) {
       return options.once().isPresent() && options.partitionKey().isEmpty() && !topic.isOrdered();
     }
@@ -343,7 +300,7 @@ public final class TopicDirectory {
         return topic.partitionOf(options.partitionKey());
       }
       if (topic.partitions() == 1) {
-        return 0; // with ANY, a connection's keyed messages could overtake its unkeyed ones
+        return 0; // not ANY, which could reorder a connection's keyed and unkeyed messages
       }
       return options.once().map(key -> key.partition(topic.partitions())).orElse(ANY);
     }

@@ -22,7 +22,7 @@ public final class TopicProtocol {
   public interface Command {}
 
   /**
-   * Sends a request to the topic and its partitions, which reply directly.
+   * Sends a request to the topic and its partitions, each of which replies to {@code replyTo}.
    *
    * @param ifVersion the only version of the topic that the request applies to; empty = any
    */
@@ -43,29 +43,23 @@ public final class TopicProtocol {
       implements Command {}
 
   /**
-   * Deletes the topic with all its data, then notifies the nodes that use it.
-   *
-   * @param incarnation the incarnation to delete, so that a late duplicate of this command cannot
-   *     delete a re-created topic
+   * Deletes the topic with all its data, then notifies the nodes that use it. The incarnation keeps
+   * a late duplicate of this command from deleting a re-created topic.
    */
   public record Delete(long incarnation) implements Command, NodeMessage {}
 
   /** A partition is ready for publishes. */
   public record PartitionReady() implements Command {}
 
-  /**
-   * A starting partition cannot read its stored data. Resent until {@link PartitionReady} is sent.
-   */
+  /** A starting partition cannot read its stored data. Repeated until {@link PartitionReady}. */
   public record PartitionUnreadable(String reason) implements Command {}
 
   /**
    * A partition reports which revision of the topic's state it has applied. A deleted partition
    * reports only after its data has been purged.
    *
-   * @param absent the channels that this partition does not need. These are the paused ephemeral
-   *     channels that the topic lists but the partition does not have, and the durable channels
-   *     that the partition agrees to mark as unused (or to delete, if the topic has already marked
-   *     them)
+   * @param absent the channels that this partition no longer needs, so the topic may drop them.
+   *     These are paused ephemeral channels that are not running here, and unused durable channels
    */
   public record Converged(int partition, long incarnation, long revision, Set<ChannelName> absent)
       implements Command, NodeMessage {}
@@ -79,9 +73,9 @@ public final class TopicProtocol {
       implements Command, NodeMessage {}
 
   /**
-   * A node starts to use the topic and receives {@link Notice}s from now on.
+   * Registers a node as a user of the topic. The node then receives {@link Notice}s.
    *
-   * @param needsSpace whether creating the topic is rejected if the disk is full
+   * @param needsSpace if true, the topic is not created while the disk is full
    */
   public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user, boolean needsSpace)
       implements Command, NodeMessage {
@@ -91,10 +85,10 @@ public final class TopicProtocol {
   }
 
   /**
-   * Requests the topic's state, on behalf of a starting partition or a topic deletion.
+   * Requests the topic's state. It is sent when a partition starts, and while a topic is deleted.
    *
-   * @param isForDeletion if true, a deleted topic is still described until it has been purged, and
-   *     a second reply reports the end of the purge
+   * @param isForDeletion if true, the state of a deleted topic is still returned until its data has
+   *     been purged. A second reply is sent when the purge is complete
    */
   public record Describe(int partition, ActorRef<Description> replyTo, boolean isForDeletion)
       implements Command, NodeMessage {
@@ -108,10 +102,7 @@ public final class TopicProtocol {
     INSTANCE
   }
 
-  /**
-   * Passivates the topic if it has no work and no client has used it for this long. Replies after
-   * the attempt, whatever its outcome.
-   */
+  /** Passivates the topic if it has been idle for this long. A reply is sent in either case. */
   public record CheckIdle(long unusedMillis, ActorRef<Done> replyTo)
       implements Command, NodeMessage {}
 
@@ -128,7 +119,7 @@ public final class TopicProtocol {
   public enum Demand implements Command {
     /** A publish or request is waiting. */
     WAITING,
-    /** Consumers are subscribed, which is less urgent. */
+    /** Consumers are subscribed, which is less urgent than a waiting request. */
     SUBSCRIBED
   }
 
@@ -146,8 +137,6 @@ public final class TopicProtocol {
    * @param incarnation distinguishes the topic from earlier ones of the same name
    * @param revision orders the notices of one incarnation; see {@link TopicState#revision}
    * @param ordersByKey see {@link OrderingRules#ordersByKey}
-   * @param settings the settings of the topic itself
-   * @param topic the actor, to be watched
    */
   public record Attached(
       long incarnation,
@@ -172,10 +161,7 @@ public final class TopicProtocol {
   /** The reply to {@link Describe}. */
   public sealed interface Description extends NodeMessage {}
 
-  /**
-   * The state of the topic. If the state shows that the topic is being deleted, the partition that
-   * asked is being deleted too.
-   */
+  /** The topic's state. If it shows a deletion, the requesting partition is being deleted too. */
   public record Described(TopicState topic) implements Description {}
 
   /** The topic does not exist, or the partition has been removed. */

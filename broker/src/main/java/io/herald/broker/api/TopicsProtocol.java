@@ -41,7 +41,6 @@ public final class TopicsProtocol {
       Cancellation cancellation,
       ActorRef<StatusReply<Published>> replyTo)
       implements Command {
-    /** A publish that is never canceled. */
     public Publish(
         TopicName topic,
         String key,
@@ -56,9 +55,8 @@ public final class TopicsProtocol {
    * Subscribes a connection; creates the topic and channel if necessary.
    *
    * @param partition the only partition to consume, or {@link ClientCommand#NO_PARTITION} for all
-   * @param reserve called with the number of partitions to reserve the consumer's memory; returns
-   *     false to reject the subscription. It is a callback because the sender cannot know that
-   *     number while the topic is opening or growing. Must be thread-safe
+   * @param reserve reserves the consumer's memory once the number of partitions is known, and
+   *     returns false to reject the subscription. Must be thread-safe
    */
   public record Subscribe(
       TopicName topic,
@@ -67,7 +65,6 @@ public final class TopicsProtocol {
       Subscriber consumer,
       IntPredicate reserve)
       implements Command {
-    /** Subscribes to all partitions. */
     public Subscribe(
         TopicName topic, ChannelName channel, Subscriber consumer, IntPredicate reserve) {
       this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
@@ -96,10 +93,9 @@ public final class TopicsProtocol {
   /**
    * Creates a topic unless it exists.
    *
-   * @param spec its properties; if they specify an ordered topic, an existing topic must be ordered
-   *     as well
-   * @param isForDeadLetters whether a channel needs this topic in order to make progress, in which
-   *     case the creation may use the disk reserve
+   * @param spec the topic's properties. If they specify an ordered topic, an existing topic must
+   *     match them
+   * @param isForDeadLetters whether it is a dead-letter topic, which may use the disk reserve
    */
   public record CreateTopic(
       TopicName topic,
@@ -107,7 +103,6 @@ public final class TopicsProtocol {
       boolean isForDeadLetters,
       ActorRef<StatusReply<Done>> replyTo)
       implements Command {
-    /** Creates a topic for a client. */
     public CreateTopic(TopicName topic, TopicSpec spec, ActorRef<StatusReply<Done>> replyTo) {
       this(topic, spec, false, replyTo);
     }
@@ -117,7 +112,6 @@ public final class TopicsProtocol {
   public record DeleteTopic(
       TopicName topic, Cancellation cancellation, ActorRef<StatusReply<Done>> replyTo)
       implements Command {
-    /** A request that is never canceled. */
     public DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo) {
       this(topic, Cancellation.NONE, replyTo);
     }
@@ -130,7 +124,6 @@ public final class TopicsProtocol {
       Cancellation cancellation,
       ActorRef<StatusReply<PartitionResults>> replyTo)
       implements Command {
-    /** A request that is never canceled. */
     public Ask(
         TopicName topic, TopicRequest request, ActorRef<StatusReply<PartitionResults>> replyTo) {
       this(topic, request, Cancellation.NONE, replyTo);
@@ -147,7 +140,6 @@ public final class TopicsProtocol {
   /** A gateway's report on the status of its topic. */
   public sealed interface Report {}
 
-  /** The topic is available. */
   public record Opened(OpenTopic topic) implements Report {}
 
   /**

@@ -18,7 +18,6 @@ import io.herald.broker.request.TopicRequest;
 public final class UndeliveredResponder {
   private UndeliveredResponder() {}
 
-  /** Creates the actor; there is one per node. */
   public static Behavior<DeadLetter> create() {
     return Behaviors.setup(
         context -> {
@@ -64,8 +63,8 @@ public final class UndeliveredResponder {
   /**
    * Replies to a message that caused one of a topic's actors to fail.
    *
-   * @return whether the message was a read-only query. If so, no state has changed and the actor
-   *     can continue. Otherwise it must fail, so that the topic restarts from its stored state
+   * @return true for a read-only query, after which the actor can continue. After any other message
+   *     the actor must fail, so that the topic restarts from its stored state
    */
   public static boolean failed(Object message) {
     return abort(message, "the topic failed while handling this request; see the log of its node");

@@ -9,13 +9,11 @@ import java.util.Set;
  * The result of comparing a partition's manifest with the archive.
  *
  * @param objects the number of objects that the manifest refers to
- * @param read the number of objects that were downloaded and found intact. For the other good
- *     objects, only the size in the archive's listing was checked
+ * @param read how many were downloaded and found intact; of the others, only the size was checked
  * @param bad the objects that a read has just shown to be missing or corrupt
  * @param unchecked the number of objects that are probably bad, but were not read in time
  * @param listed the sizes of the objects in the archive, by key
- * @param archiveIds for the objects that were found, the IDs of the archives that they were
- *     originally uploaded to; see {@link io.herald.persistence.partition.ArchivedCopy#archiveId}
+ * @param archiveIds the IDs of the archives that the objects found were originally uploaded to
  * @param error why the comparison is incomplete; empty if the archive has answered every request
  */
 public record ArchiveAudit(
@@ -37,10 +35,9 @@ public record ArchiveAudit(
   public record BadObject(Segment segment, String reason, boolean isMissing, boolean isLocal) {}
 
   /**
-   * Whether the audited archive, whose ID is {@code archiveId}, is the archive that the segment was
-   * uploaded to, or a copy of it. An archive's ID may have been lost or never recorded, so it is
-   * also enough that the audit found another object that was uploaded to the same archive as the
-   * segment.
+   * Whether the audited archive is the one that the segment was uploaded to, or a copy of it. It
+   * counts as a copy if the audit found another object that came from the segment's original
+   * archive.
    */
   public boolean isFrom(int archiveId, Segment segment) {
     int origin = segment.archived().archiveId();

@@ -56,12 +56,7 @@ final class ArchiveHealth {
     }
   }
 
-  /**
-   * Records a failure.
-   *
-   * @param subject the partition
-   * @param advice what to do if only this segment is affected
-   */
+  /** Counts and logs a failure. {@code advice} is logged unless the whole archive is down. */
   synchronized void failed(Object subject, ArchiveException failure, String advice) {
     stats.failed(operation, failure.getMessage());
     boolean isOutage = failure.kind() == Kind.UNAVAILABLE;
@@ -90,7 +85,8 @@ final class ArchiveHealth {
 
   private String consequence() {
     return switch (operation) {
-      case UPLOAD -> "Retrying; segments stay on the disk, and publishing continues while it lasts";
+      case UPLOAD ->
+          "Retrying; segments stay on the disk, and publishing continues while there is disk space";
       case READ -> "Retrying; channels that need archived messages wait, and nothing is skipped";
       case DELETE -> "Obsolete objects will be deleted later";
       case CHECK -> "Retrying; segments stay on the disk until their objects are verified";

@@ -37,15 +37,11 @@ final class ArchiveMonitor {
   private static final long HEALTHY_PAUSE_NANOS = Duration.ofSeconds(30).toNanos();
   private static final long FAILING_PAUSE_NANOS = Duration.ofSeconds(2).toNanos();
 
-  /**
-   * How long another node may go without a verified proof of archive access before this is reported
-   * as a problem. A starting node needs some time to provide one.
-   */
+  /** Another node is reported if it has not proved its access to the archive within this time. */
   private static final long PROOF_DUE_NANOS = Duration.ofSeconds(30).toNanos();
 
   private static final Access UNKNOWN = new Access(0, "", Set.of(), "");
 
-  /** The categories of problems that are reported in the statistics. */
   private enum Subject {
     ACCESS,
     REPLICAS
@@ -64,7 +60,7 @@ final class ArchiveMonitor {
   private boolean isSuspect; // a request has failed since the last probe started
   private long probedNanos;
 
-  /** Another node's current proof of archive access, and the state of its verification. */
+  /** Another node's proof that it can write to the archive, and whether it is verified. */
   private static final class Peer {
     private final String proof;
     private final long sinceNanos;
@@ -78,7 +74,6 @@ final class ArchiveMonitor {
     }
   }
 
-  /** Creates a monitor; {@code nanos} is a monotonic clock. */
   ArchiveMonitor(
       SegmentArchive objects, PeerArchives peers, ArchiveStats stats, LongSupplier nanos) {
     this.objects = objects;

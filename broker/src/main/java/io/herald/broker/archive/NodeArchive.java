@@ -13,6 +13,7 @@ import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.ArchiveStats.Operation;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
@@ -55,17 +56,14 @@ public final class NodeArchive {
   /** How long a request waits for optional data from the archive before continuing without it. */
   public static final Duration OPTIONAL_WAIT = Duration.ofSeconds(5);
 
-  /** How long a request waits for required data while the archive is not responding. */
-  private static final Duration REQUEST_WAIT = Duration.ofSeconds(8);
-
   private static final Logger LOG = LoggerFactory.getLogger(NodeArchive.class);
   private static final int CONCURRENT_DELETES = 4;
   private static final int SUSPECTS_MAX = 1000;
 
-  /** During an outage, new reads fail immediately if an earlier read has been waiting this long. */
+  /** During an outage, new reads fail at once if an earlier read has been waiting this long. */
   private static final long HANGING_NANOS = Duration.ofSeconds(1).toNanos();
 
-  /** After the archive has failed to verify an object, evictions pause for this long. */
+  /** How long evictions pause when an archive outage has prevented an object's verification. */
   private static final long EVICTION_PAUSE_NANOS = Duration.ofSeconds(3).toNanos();
 
   private final SegmentArchive objects; // null without --archive
@@ -80,7 +78,7 @@ public final class NodeArchive {
   private final LogLimit repairLines = new LogLimit(Duration.ofSeconds(10));
   private final LogLimit lossLines = new LogLimit(10, Duration.ofMinutes(1));
   private volatile long evictsFromNanos = NodeClock.monotonicNanos();
-  private volatile ArchiveException listFailure; // from the latest failed listing
+  private volatile ArchiveException listFailure;
   private final AtomicReference<Probe> probe = new AtomicReference<>();
   private final Set<String> suspects = new LinkedHashSet<>(); // object keys, oldest first
   private CompletableFuture<?> lastCopy = CompletableFuture.completedFuture(null);
@@ -123,7 +121,7 @@ public final class NodeArchive {
     return new NodeArchive(null, null, null, stats);
   }
 
-  /** The archive exception in a failure's cause chain, if any. It has already been logged. */
+  /** Finds the {@link ArchiveException} among a failure's causes. Callers need not log it again. */
   public static Optional<ArchiveException> causeOf(Throwable failure) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
       if (cause instanceof ArchiveException found) {
@@ -153,10 +151,7 @@ public final class NodeArchive {
     return objects != null;
   }
 
-  /**
-   * The owner ID (the key prefix) under which this node uploads and deletes archive objects. It can
-   * change at any time.
-   */
+  /** The ID that prefixes the keys of this node's archive objects. It can change at any time. */
   public long owner() {
     return owner.getAsLong();
   }
@@ -171,9 +166,9 @@ public final class NodeArchive {
   }
 
   /**
-   * Whether a partition may evict segments now: the archive responds, and every replica has proved
-   * that it can read it. A replica that has been down for 20 seconds does not count. Each object
-   * must still pass {@link #verify}.
+   * Whether a partition may delete its local copies of archived segments now. The archive must be
+   * responding, and every replica must have proved that it can read the archive. Replicas that have
+   * been down for 20 seconds are ignored. Each object must still pass {@link #verify}.
    */
   public boolean canEvict(PartitionId id) {
     return objects != null
@@ -216,7 +211,6 @@ public final class NodeArchive {
         "cannot read %s/%s: the object has further damage".formatted(location(), key));
   }
 
-  /** Determines which parts of an archived segment's object are unreadable. */
   public CompletionStage<Damage> findDamage(PartitionId id, Segment segment) {
     return objects.findDamage(
         ObjectKeys.of(id, segment), segment, id.segmentPersistenceId(segment.number()));
@@ -243,12 +237,12 @@ public final class NodeArchive {
     return objects.probe().thenCompose(access -> idIf(access.canRead(), access));
   }
 
-  /** The value of {@code --archive}, for messages. */
+  /** The value of {@code --archive}, for use in error and log messages. */
   public String location() {
     return objects.location();
   }
 
-  /** Describes the hang or outage if reads from the archive are not getting through. */
+  /** The error to report if reads from the archive are hanging or failing; otherwise empty. */
   public Optional<ArchiveException> stall() {
     return objects == null
         ? Optional.empty()
@@ -260,10 +254,7 @@ public final class NodeArchive {
     return objects.verifyLocal(id.segmentPersistenceId(segment.number()), segment);
   }
 
-  /**
-   * Records the outcome of a check, and logs an outage. A missing or corrupt object is left for the
-   * caller to report, because only the caller knows the consequences.
-   */
+  /** Counts a check's outcome and logs outages. The caller reports missing or corrupt objects. */
   private CompletionStage<Done> checked(PartitionId id, CompletionStage<Done> check) {
     return check.whenComplete(
         (done, failure) -> {
@@ -331,7 +322,7 @@ public final class NodeArchive {
 
   private String advice(PartitionId id, Segment segment) {
     return isElsewhere(segment)
-        ? "They were uploaded to a different archive, whose ID is %s. Channels that need them wait until you copy them here or set --archive back"
+        ? "They were uploaded to a different archive, whose ID is %s. Channels that need them wait until you copy them here or restore the previous --archive"
             .formatted(ArchiveMonitor.name(segment.archived().archiveId()))
         : "Channels that need offsets %d to %d wait. Check --archive, or put the object back. If it is permanently lost, give up on its messages with: herald topic skip-lost %s"
             .formatted(segment.baseOffset(), segment.endOffset() - 1, id.topic());
@@ -371,9 +362,7 @@ public final class NodeArchive {
     return uploads.outage() != null;
   }
 
-  /**
-   * Uploads and verifies a sealed segment. The caller passes a failure to {@link #uploadFailed}.
-   */
+  /** Uploads and verifies a sealed segment. Pass any failure to {@link #uploadFailed}. */
   public CompletionStage<ArchivedCopy> upload(PartitionId id, Segment segment, long attempt) {
     String log = id.segmentPersistenceId(segment.number());
     return write(
@@ -397,8 +386,8 @@ public final class NodeArchive {
   }
 
   /**
-   * Writes an object. Waits for the first probe of the archive before building the object's key,
-   * because the key contains the owner ID, which that probe may change.
+   * Writes an object. Waits for the first probe of the archive, because that probe may change this
+   * node's owner ID, which is part of the object's key.
    */
   private CompletionStage<ArchivedCopy> write(
       PartitionId id, Segment segment, long attempt, Function<String, CompletionStage<Long>> put) {
@@ -426,10 +415,7 @@ public final class NodeArchive {
     return reason.kind();
   }
 
-  /**
-   * Fails a request's read early if the archive hangs, so that the error names the archive before
-   * the request times out.
-   */
+  /** Fails a read if the archive hangs, so that the client sees the cause instead of a timeout. */
   public <T> CompletionStage<T> unlessHanging(CompletionStage<T> read) {
     if (objects == null) {
       return read;
@@ -440,17 +426,14 @@ public final class NodeArchive {
             .system()
             .scheduler()
             .scheduleWithFixedDelay(
-                REQUEST_WAIT,
+                Timeouts.ARCHIVE_WAIT,
                 Duration.ofSeconds(1),
                 () -> stall().ifPresent(result::completeExceptionally),
                 materializer.executionContext());
     return result.whenComplete((value, failure) -> timer.cancel());
   }
 
-  /**
-   * The error with which a read should fail immediately because earlier reads are hanging; null if
-   * the read may proceed.
-   */
+  /** The error for a new read while an earlier one is hanging; null if the read may proceed. */
   public ArchiveException readRejection() {
     Probe waiting = probe.get();
     boolean isHanging =
@@ -459,11 +442,10 @@ public final class NodeArchive {
   }
 
   /**
-   * Streams the events of an archived segment. The stream may be run only once. It never completes
-   * with events missing; it fails with an {@link ArchiveException} instead.
+   * Streams the events of an archived segment, or fails with an {@link ArchiveException} if any is
+   * missing. The stream may be run only once.
    *
-   * @param current supplies the segment's entry in the manifest, or null once the segment has been
-   *     deleted
+   * @param current supplies the segment's manifest entry, or null once the segment is deleted
    */
   public Source<EventEnvelope, NotUsed> read(
       String persistenceId, Segment segment, long fromSequenceNr, Supplier<Segment> current) {
@@ -521,7 +503,7 @@ public final class NodeArchive {
     reads.failed(where, reason, advice(where, segment));
   }
 
-  /** The sizes of a partition's objects by key, for these owners. */
+  /** The sizes, by key, of a partition's objects under the key prefixes of these owners. */
   public CompletionStage<Map<String, Long>> list(PartitionId id, Set<Long> owners) {
     return cleanUp(
         id,
@@ -537,9 +519,8 @@ public final class NodeArchive {
   }
 
   /**
-   * Records the outcome of listing objects. Listings and deletions share one health status. A
-   * successful listing clears only an outage that a failed listing caused, because the archive may
-   * allow listings but still deny deletions.
+   * Records the outcome of listing objects. A successful listing clears only an earlier listing
+   * failure. It does not clear a failed deletion, because the archive may still deny deletions.
    */
   private void listed(Throwable failure) {
     if (failure == null) {
@@ -555,8 +536,8 @@ public final class NodeArchive {
   }
 
   /**
-   * Deletes objects that no manifest refers to, once this node's owner ID is confirmed. Skips
-   * objects that belong to other owners.
+   * Deletes the given objects, skipping any that this node does not own. First waits for
+   * confirmation that no other data directory uses the same ID as this node's.
    */
   public CompletionStage<Done> delete(PartitionId id, List<String> obsolete) {
     Supplier<CompletionStage<Done>> step =

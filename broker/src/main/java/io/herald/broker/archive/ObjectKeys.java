@@ -25,19 +25,16 @@ public final class ObjectKeys {
   private ObjectKeys() {}
 
   /**
-   * The owner ID, with which the keys of all of a store's archive objects start. It changes
-   * whenever the store is restored or copied.
+   * The ID that prefixes the keys of a store's objects. A restored or copied store gets a new one.
    *
    * @param storeId identifies an independent node's data directory, or a replicated cluster
-   * @param restoredMillis when the store was last restored or copied, in epoch milliseconds; 0 =
-   *     never
+   * @param restoredMillis when the store was last restored or copied, in epoch ms; 0 = never
    */
   public static long owner(String storeId, long restoredMillis) {
     UUID hash = UUID.nameUUIDFromBytes((storeId + "/" + restoredMillis).getBytes(UTF_8));
     return hash.getMostSignificantBits() ^ hash.getLeastSignificantBits();
   }
 
-  /** The common key prefix of an owner's objects for a partition. */
   public static String prefix(long owner, PartitionId id) {
     String incarnation = Long.toHexString(id.incarnation());
     return HEX.toHexDigits(owner)
@@ -50,7 +47,6 @@ public final class ObjectKeys {
         + "/";
   }
 
-  /** The key of an archived segment. */
   public static String of(PartitionId id, Segment segment) {
     return of(id, segment.baseOffset(), segment.archived().owner(), segment.archived().attempt());
   }
@@ -66,7 +62,6 @@ public final class ObjectKeys {
     return HexFormat.fromHexDigitsToLong(key.substring(key.lastIndexOf('-') + 1));
   }
 
-  /** The key of a copy of the segment that starts at an offset. */
   public static String of(PartitionId id, long baseOffset, long owner, long attempt) {
     return prefix(owner, id) + baseOffset + "-" + HEX.toHexDigits(attempt);
   }

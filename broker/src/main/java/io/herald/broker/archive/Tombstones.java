@@ -24,8 +24,8 @@ import java.util.concurrent.CompletionStage;
  * nodes.
  *
  * <p>With the replicated store, every partition of a multi-partition topic also leaves a tombstone.
- * If a Raft group loses the topic's deletion in a recovery, the tombstone proves that the whole
- * incarnation was deleted.
+ * A recovered Raft group may have lost the event that deleted the topic. The tombstone then proves
+ * that this incarnation of the topic was deleted.
  */
 public final class Tombstones {
   private final NodeArchive archive;
@@ -97,10 +97,7 @@ public final class Tombstones {
     return swept;
   }
 
-  /**
-   * Removes a tombstone if it is due. Ignores a failure, because the shard's leader retries in its
-   * next sweep.
-   */
+  /** Ignores a failed removal, because the next sweep retries it. */
   private CompletionStage<Done> removeIf(boolean isDue, String tombstone) {
     return isDue
         ? purge.purge(tombstone).exceptionally(failure -> Done.getInstance())

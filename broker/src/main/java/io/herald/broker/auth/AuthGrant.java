@@ -20,7 +20,6 @@ import java.util.stream.Stream;
 /**
  * What an auth server allows a client to do, and for how long.
  *
- * @param caller has the response's identity as its name, and a permission for each authorization
  * @param identityUrl a page about the client; may be empty
  * @param ttl how long the grant is valid; positive and at most one year
  * @param heapBytes the estimated heap usage of this grant
@@ -56,11 +55,6 @@ public record AuthGrant(Caller caller, String identityUrl, Duration ttl, long he
       @JsonProperty("channels") List<String> channels,
       @JsonProperty("permissions") List<String> permissions) {}
 
-  /**
-   * Parses a response.
-   *
-   * @throws AuthFailure if the response is invalid
-   */
   static AuthGrant parse(byte[] json) throws AuthFailure {
     Response answer;
     try {
@@ -119,10 +113,7 @@ public record AuthGrant(Caller caller, String identityUrl, Duration ttl, long he
     return new AuthFailure("returned a body that is not a valid auth response");
   }
 
-  /**
-   * A valid entry of the response. As in nsqd, its regexes are not anchored: {@code orders} also
-   * allows {@code old-orders}.
-   */
+  /** A valid entry. As in nsqd, regexes are not anchored: "orders" also allows "old-orders". */
   private record Authorization(Pattern topic, List<Pattern> channels, List<String> permissions) {
     Permission permission() {
       Set<Role> roles = EnumSet.noneOf(Role.class);

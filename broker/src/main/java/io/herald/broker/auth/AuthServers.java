@@ -65,8 +65,8 @@ public final class AuthServers implements AutoCloseable {
   private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUERIES_MAX);
 
   /**
-   * The pending queries. Queued tasks look up their query here instead of referencing it, so
-   * canceling a query frees its secret immediately.
+   * Queries are kept here and not in the queued tasks, so a canceled query's secret is not
+   * retained.
    */
   private final Map<CompletableFuture<AuthGrant>, AuthQuery> pendingQueries =
       new ConcurrentHashMap<>();
@@ -124,7 +124,7 @@ public final class AuthServers implements AutoCloseable {
       String ending = busyLimit.suffix(System.nanoTime());
       if (ending != null) {
         LOG.warn(
-            "auth servers are busy: rejecting client {} after it waited more than {}" + " ms{}",
+            "auth servers are busy: rejecting client {} after it waited more than {} ms{}",
             query.remoteIp(),
             timeout.toMillis(),
             ending);
@@ -243,7 +243,7 @@ public final class AuthServers implements AutoCloseable {
   }
 
   /**
-   * The query to an auth server: a description of the client.
+   * What an auth server is told about a client.
    *
    * @param commonName from the client's TLS certificate; empty if it presented none
    * @param secret the body of AUTH; must not be modified
@@ -257,18 +257,10 @@ public final class AuthServers implements AutoCloseable {
     }
   }
 
-  /**
-   * An auth server did not return a valid response. The reason never contains data from a client or
-   * server, so it is safe to log.
-   */
+  /** An auth server gave no valid response. The reason is logged, so it must contain no secret. */
   public static final class AuthFailure extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /**
-     * Creates a failure.
-     *
-     * @param reason a short phrase for the log; must not contain secrets
-     */
     public AuthFailure(String reason) {
       super(reason, null, false, false);
     }
@@ -303,8 +295,8 @@ public final class AuthServers implements AutoCloseable {
         return new AuthServer(address.contains("://") ? address : "http://" + address + "/auth");
       } catch (IllegalArgumentException broken) {
         throw new IllegalStateException(
-            "--auth-http-address: expected host:port or an http or https URL (with"
-                + " https, the host name cannot contain _)");
+            "--auth-http-address: expected host:port or an http or https URL"
+                + " (with https, the host name cannot contain _)");
       }
     }
 

@@ -47,11 +47,6 @@ public final class Authenticator implements AutoCloseable {
     return new Authenticator(Optional.empty(), Optional.empty());
   }
 
-  /**
-   * Creates the authenticator for a node's settings.
-   *
-   * @throws CallerFileException if the callers file is unreadable or invalid
-   */
   public static Authenticator of(Settings settings) throws CallerFileException, TlsFileException {
     Auth auth = settings.auth().auth();
     return new Authenticator(
@@ -70,10 +65,7 @@ public final class Authenticator implements AutoCloseable {
     }
   }
 
-  /**
-   * Registers a listener that runs after each reload, so that it can end any access that has been
-   * revoked.
-   */
+  /** Adds a listener that runs after the callers file was reloaded, to end any revoked access. */
   public void addReloadListener(Runnable listener) {
     reloadListeners.add(listener);
   }
@@ -87,7 +79,6 @@ public final class Authenticator implements AutoCloseable {
     return (file.map(CallerFile::checksum).orElse(0L) + auth().name().hashCode()) << 1 | 1;
   }
 
-  /** See {@link CallerFile#isUnusable}. */
   public boolean hasUnusableFile() {
     return file.filter(CallerFile::isUnusable).isPresent();
   }
@@ -101,15 +92,12 @@ public final class Authenticator implements AutoCloseable {
     return servers.isPresent();
   }
 
-  /**
-   * Whether NSQ clients must authenticate. As in nsqd, configuring only auth servers protects TCP
-   * but not HTTP.
-   */
+  /** Whether TCP clients must authenticate. As in nsqd, auth servers alone do not protect HTTP. */
   public boolean protectsTcp() {
     return file.isPresent() || servers.isPresent();
   }
 
-  /** Whether NSQ clients must send AUTH. They need not if a certificate is the only credential. */
+  /** Whether NSQ clients must send AUTH, instead of being identified by their certificate alone. */
   public boolean needsSecret() {
     return auth() == Auth.TOKEN || servers.isPresent();
   }
@@ -142,7 +130,6 @@ public final class Authenticator implements AutoCloseable {
     return servers.map(all -> all.query(query));
   }
 
-  /** Fails all pending and future queries. */
   @Override
   public void close() {
     servers.ifPresent(AuthServers::close);

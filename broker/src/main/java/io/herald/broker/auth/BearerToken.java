@@ -45,12 +45,7 @@ public final class BearerToken {
     }
   }
 
-  /**
-   * Parses a hash.
-   *
-   * @throws IllegalArgumentException if it is invalid; the message omits the text, which might be a
-   *     token
-   */
+  /** Parses a hash. The error omits the text, which might be a token. */
   static byte[] parseHash(String text) {
     String digits = text.substring(HASH_PREFIX.length());
     if (!digits.matches("[0-9a-fA-F]{64}")) {

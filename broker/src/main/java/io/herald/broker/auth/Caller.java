@@ -8,24 +8,18 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * An authenticated client and its permissions. Every port uses this class to authorize operations,
- * regardless of whether the permissions come from the callers file or from an auth server.
+ * An authenticated client and its permissions, which come from the callers file or an auth server.
  *
  * @param name the name in the audit log and in statistics; may be empty
- * @param permissions the caller may do anything that any of them allows
- * @param isLimited whether the caller is limited to some topics, and so has no access to the node
- *     itself
+ * @param permissions an action is allowed if at least one of these allows it
+ * @param isLimited whether the caller is limited to some topics, and denied node-wide operations
  */
 public record Caller(String name, List<Permission> permissions, boolean isLimited) {
   /** The caller used when authentication is disabled. */
   public static final Caller ANONYMOUS =
       new Caller("", List.of(new Permission(Set.of(Role.ADMIN), any -> true, any -> true)), false);
 
-  /**
-   * Roles for some topics.
-   *
-   * @param channels the channels to which {@link Role#CONSUME} applies
-   */
+  /** Roles for some topics; {@code channels} restricts only {@link Role#CONSUME}. */
   public record Permission(Set<Role> roles, Predicate<String> topics, Predicate<String> channels) {
     private boolean has(Role role) {
       return roles.contains(role) || roles.contains(Role.ADMIN);

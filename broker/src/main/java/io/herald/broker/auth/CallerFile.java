@@ -22,7 +22,7 @@ public final class CallerFile {
   private final Path path;
   private final AuthSettings.Auth auth;
 
-  /** The file content of the last attempt to load the callers; null if the file was unreadable. */
+  /** The file's content at the last load attempt; null if the file was unreadable. */
   private byte[] tried;
 
   private byte[] seen;
@@ -37,7 +37,6 @@ public final class CallerFile {
     this.callers = parse(tried);
   }
 
-  /** Reads a file for one kind of credential. */
   public static CallerFile read(Path path, AuthSettings.Auth auth) throws CallerFileException {
     return new CallerFile(path, auth);
   }
@@ -51,24 +50,17 @@ public final class CallerFile {
     return callers;
   }
 
-  /** A checksum of the callers in effect, for comparing nodes. */
+  /** A checksum of the loaded caller list, used to detect nodes whose lists differ. */
   public long checksum() {
     return callers.checksum();
   }
 
-  /**
-   * Whether the file has become unreadable or invalid, so that its last valid content is still in
-   * effect.
-   */
+  /** Whether the file is now unreadable or invalid, leaving its last valid content in effect. */
   public boolean isUnusable() {
     return isUnusable;
   }
 
-  /**
-   * Reloads the file if it has changed. Blocks while reading; not thread-safe.
-   *
-   * @return whether new callers are in effect
-   */
+  /** Reloads the file if it has changed, and returns whether it was loaded. Not thread-safe. */
   boolean reloadIfChanged() {
     byte[] now = contentOrNull();
     boolean settled = Arrays.equals(now, seen);

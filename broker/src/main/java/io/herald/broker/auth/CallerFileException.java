@@ -1,6 +1,6 @@
 package io.herald.broker.auth;
 
-/** The callers file cannot be used. The message says where and why, without quoting the file. */
+/** The callers file is invalid. The message gives the location and cause, but no file content. */
 public final class CallerFileException extends Exception {
   private static final long serialVersionUID = 1L;
 

@@ -35,22 +35,14 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   private static final Pattern NAME = Pattern.compile("[\\w.@:/-]{1,100}");
   private static final int FIELDS_MIN = 3;
 
-  /**
-   * Matches a comma outside of braces and brackets. Topic names cannot contain commas, so such a
-   * comma must be a separator.
-   */
+  /** Matches a comma between two topic patterns, but not one inside a pattern's {} or []. */
   private static final Pattern TOPIC_SEPARATOR = Pattern.compile("\\s*,(?!\\d*}|[^\\[]*])\\s*");
 
-  /** Whether a line is empty or a comment. */
   public static boolean isBlank(String line) {
     return line.isBlank() || line.stripLeading().startsWith("#");
   }
 
-  /**
-   * Reads a line.
-   *
-   * @throws IllegalArgumentException naming the problem, but never the credential
-   */
+  /** Parses a line. The {@link IllegalArgumentException} for a bad one omits the credential. */
   public static CallerLine parse(String line) {
     List<String> fields = fields(line);
     if (fields.size() < FIELDS_MIN) {
@@ -133,7 +125,6 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
     return new Caller(name, List.of(permission), !patterns.isEmpty());
   }
 
-  /** The roles, separated by commas. */
   public String rolesText() {
     return roles.stream().map(Role::toString).collect(joining(","));
   }

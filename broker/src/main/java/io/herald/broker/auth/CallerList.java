@@ -12,9 +12,9 @@ import javax.security.auth.x500.X500Principal;
 
 /** The callers listed in a file, indexed by credential. Immutable. */
 public final class CallerList {
-  private record TokenHolder(byte[] hash, Caller caller) {}
+  private record TokenEntry(byte[] hash, Caller caller) {}
 
-  private final Map<Long, TokenHolder> byHash = new HashMap<>();
+  private final Map<Long, TokenEntry> byHash = new HashMap<>();
   private final Map<String, Caller> byCommonName = new HashMap<>();
   private final Map<String, Caller> byDistinguishedName = new HashMap<>();
 
@@ -42,16 +42,13 @@ public final class CallerList {
     byte[] hash = BearerToken.hash(token);
     // Safe from timing attacks: the lookup time depends only on the token's hash, which a
     // client cannot choose.
-    TokenHolder holder = byHash.get(start(hash));
-    return holder != null && MessageDigest.isEqual(holder.hash, hash)
-        ? Optional.of(holder.caller)
+    TokenEntry entry = byHash.get(start(hash));
+    return entry != null && MessageDigest.isEqual(entry.hash, hash)
+        ? Optional.of(entry.caller)
         : Optional.empty();
   }
 
-  /**
-   * The caller that a certificate's subject identifies. A match on the distinguished name takes
-   * precedence over a match on the common name.
-   */
+  /** The caller with this certificate subject, by distinguished name or else by common name. */
   public Optional<Caller> ofSubject(X500Principal subject) {
     Caller whole = byDistinguishedName.get(CertificateSubject.distinguishedName(subject));
     return whole != null
@@ -83,7 +80,7 @@ public final class CallerList {
     Object before;
     if (credential.startsWith(BearerToken.HASH_PREFIX)) {
       byte[] hash = BearerToken.parseHash(credential);
-      before = byHash.put(start(hash), new TokenHolder(hash, line.caller()));
+      before = byHash.put(start(hash), new TokenEntry(hash, line.caller()));
     } else if (value.isBlank()) {
       throw new IllegalArgumentException("the subject is empty");
     } else if (credential.startsWith(CallerLine.COMMON_NAME_PREFIX)) {

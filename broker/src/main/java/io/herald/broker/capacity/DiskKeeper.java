@@ -12,6 +12,7 @@ import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.stats.DiskStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.ByteSize;
 import io.herald.persistence.journal.DiskSpace.Level;
@@ -41,15 +42,15 @@ import org.slf4j.Logger;
  *
  * <p>The keeper first waits for compression to finish and for passivated partitions to start. After
  * evictions, it also waits for uploads. Publishes are delayed meanwhile, which throttles publishers
- * to the rate at which space is freed. After {@link #DELAY_MAX}, publishes may use the reserve
- * instead, and deletion starts when the reserve is exhausted.
+ * to the rate at which space is freed. After {@link Timeouts#SPACE_WAIT}, publishes may use the
+ * reserve instead, and deletion starts when the reserve is exhausted.
  *
  * <pre>
- * IDLE ──low on space──► ASKING ──reclaimable──► FREEING ──freed──► (check again)
- *                          ▲ │ nothing              │ all tried
- *                          │ └──► PAUSING, a few times, ◄───┘
- *                          └────────┘ because channels store progress at intervals,
- *                                     or until compression and uploads have caught up
+ * IDLE ──space is low──► FREEING ──enough is free, or nothing more can be freed──► IDLE
+ *
+ * while FREEING:  check ──► ask what can be freed ──► raise the pressure ──► …
+ *                   ▲                                        │
+ *                   └── space was freed, or after a pause ───┘
  * </pre>
  */
 public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Command> {
@@ -61,21 +62,18 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     INSTANCE
   }
 
-  /**
-   * Frees space for a partition that cannot write. The partition receives {@link DiskChecked}
-   * afterwards, whether or not any space was freed.
-   */
+  /** Frees space for a partition that cannot write, and then sends it {@link DiskChecked}. */
   record FreeSpace(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key)
       implements Command {}
 
   /**
    * A partition's report on the space that it has freed and could still free.
    *
-   * @param messageBytes the size of the deleted messages of which no copy remains
+   * @param messageBytes the size of the messages that it has deleted without an archived copy
    * @param diskBytes the space that was freed on each replica
    * @param isUploading whether the partition is archiving a segment, which frees space soon
    * @param isSealing whether it is sealing a segment, after which it may be able to free more
-   * @param reclaimable the space that a higher pressure would free
+   * @param reclaimable the space that it would free at higher levels of disk pressure
    */
   public record Report(
       int round,
@@ -92,7 +90,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   public record DiskLow(int round, DiskPressure pressure, ActorRef<Command> replyTo)
       implements PartitionProtocol.Command {}
 
-  /** Tells a partition that had no disk space to write that the attempt to free space is over. */
+  /** Tells a partition that is waiting for disk space to check again whether it can write. */
   public enum DiskChecked implements PartitionProtocol.Command {
     INSTANCE
   }
@@ -101,22 +99,24 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private record Candidate(Attempt attempt, TopicOrPartition key, Reclaimable space) {}
 
-  private record Overdue(int round) implements Command {}
+  /** What the partitions have reported since the last check of the free space. */
+  private record Findings(boolean hasFreed, boolean isUploading, boolean isSealing) {
+    static final Findings NONE = new Findings(false, false, false);
 
-  private enum AskAgain implements Command {
-    INSTANCE
+    Findings with(Report report) {
+      return new Findings(
+          hasFreed || freedSpace(report),
+          isUploading || report.isUploading(),
+          isSealing || report.isSealing());
+    }
   }
 
-  private enum NotMoved implements Command {
-    INSTANCE
-  }
-
-  private enum DelayOver implements Command {
-    INSTANCE
-  }
-
-  private enum Rested implements Command {
-    INSTANCE
+  private enum Timer implements Command {
+    REPORTS_OVERDUE,
+    PAUSE_OVER,
+    DELAY_OVER,
+    COOLDOWN_OVER,
+    FAILOVER_OVERDUE
   }
 
   private static final Comparator<Candidate> LOWEST_PRESSURE_FIRST =
@@ -125,33 +125,30 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private enum Phase {
     IDLE,
-    ASKING,
-    PAUSING,
     FREEING
+  }
+
+  /** The progress of moving this node's partitions to other nodes when its disk is full. */
+  private enum Failover {
+    NONE,
+    RUNNING,
+    OVERDUE,
+    DONE
   }
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-  /** Timeout for replies from partitions, one of which may be stopping. */
+  /** Timeout for the reports from partitions. A partition that is stopping may never reply. */
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /** Delay between rounds, which gives channels time to store their progress. */
+  /** Time for channels to store their progress before partitions are asked to free space again. */
   private static final Duration PAUSE = Duration.ofMillis(250);
 
-  /**
-   * Delay between rounds of freeing space while compression or uploads are running. It is also the
-   * minimum time before writes can trigger another round after a round that freed nothing.
-   */
+  /** Pause between checks of a low disk while waiting for space, or after nothing was freed. */
   private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
 
-  /** How long publishes wait for compression and uploads; well below append-deadline. */
-  static final Duration DELAY_MAX = Duration.ofSeconds(5);
-
-  /** Number of rounds without a deletion after which publishes are rejected. */
+  /** Publishes are rejected after this many rounds in which the partitions free no space. */
   private static final int ROUNDS_MAX = 3;
-
-  /** How long publishes wait for a failover before they are rejected. */
-  static final Duration MOVE_MAX = Duration.ofSeconds(10);
 
   private static final Duration LOG_INTERVAL = Duration.ofHours(1);
 
@@ -163,18 +160,15 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       new HashMap<>();
   private final Queue<Candidate> candidates = new PriorityQueue<>(LOWEST_PRESSURE_FIRST);
   private final Set<Attempt> fruitless = new HashSet<>(); // attempts that freed no space
-  private Step step = Step.LOW; // the step of the current round
-  private Phase phase = Phase.IDLE;
-  private int round;
-  private int missingAnswers;
-  private boolean hasFreed; // whether this round has freed any space
-  private int fruitlessRounds;
-  private boolean isUploading;
-  private boolean isSealing;
-  private boolean isDelayOver; // DELAY_MAX has passed; reset once there is enough space
-  private boolean isFailedOver;
-  private boolean isMoveLate;
   private final LogLimit deletionLines = new LogLimit(LOG_INTERVAL);
+  private Phase phase = Phase.IDLE;
+  private Failover failover = Failover.NONE;
+  private Findings findings = Findings.NONE;
+  private Step step = Step.LOW; // the pressure level last sent to the partitions
+  private int round; // numbers the requests to the partitions
+  private int missingReports;
+  private int fruitlessRounds;
+  private boolean isDelayOver; // SPACE_WAIT has passed; reset once there is enough space
 
   private DiskKeeper(
       ActorContext<Command> context,
@@ -220,20 +214,16 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       onCheck();
     } else if (command instanceof Report report) {
       onReport(report);
-    } else if (command instanceof Overdue overdue) {
-      if (overdue.round() == round) {
-        allAnswered();
-      }
-    } else if (command == NotMoved.INSTANCE) {
-      isMoveLate = true;
-    } else if (command == DelayOver.INSTANCE) {
+    } else if (command == Timer.REPORTS_OVERDUE) {
+      endRound();
+    } else if (command == Timer.PAUSE_OVER) {
+      checkSpace();
+    } else if (command == Timer.DELAY_OVER) {
       isDelayOver = true;
       reserve.delayWrites(false);
-    } else if (command == Rested.INSTANCE) {
-      timers.cancel(Rested.INSTANCE);
-    } else if (command == AskAgain.INSTANCE) {
-      look();
-    } else {
+    } else if (command == Timer.FAILOVER_OVERDUE) {
+      failover = Failover.OVERDUE;
+    } else if (command != Timer.COOLDOWN_OVER) {
       throw new AssertionError("unhandled " + command);
     }
   }
@@ -242,15 +232,15 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     Level own = reserve.own();
     stats.measured(own.freeBytes(), own.reserveBytes());
     reserve.endAllowance();
-    boolean isResting = timers.isTimerActive(Rested.INSTANCE) && waiting.isEmpty();
-    if (phase == Phase.IDLE && !isResting) {
+    boolean isCoolingDown = timers.isTimerActive(Timer.COOLDOWN_OVER) && waiting.isEmpty();
+    if (phase == Phase.IDLE && !isCoolingDown) {
       fruitlessRounds = 0;
       fruitless.clear();
-      look();
+      checkSpace();
     }
   }
 
-  private void look() {
+  private void checkSpace() {
     reserve.prepareIfLow();
     // Check for compression before reading the free space. In the opposite order, a compression
     // that ended between the two reads would go unnoticed, along with the space it freed.
@@ -258,7 +248,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     boolean isDone = reserve.low().isEmpty();
     if (isDone || reserve.isAmple()) {
       isDelayOver = false;
-      finish(); // resume publishes, even if a replica that they do not need is still low
+      finish(); // resume publishes, even if another replica's disk is still low
     }
     if (isDone) {
       return;
@@ -270,10 +260,9 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
       return;
     }
     candidates.clear();
-    isUploading = false;
-    isSealing = false;
+    findings = Findings.NONE;
     List<Level> low = reserve.low();
-    report(
+    startRound(
         DiskPressure.LOW,
         partitions.get().entrySet().stream()
             .filter(each -> firstWith(each.getValue(), low).isPresent())
@@ -281,7 +270,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
             .toList());
   }
 
-  /** The first of these disks that stores a replica of the partition {@code key}. */
+  /** The first disk in the list that has a replica of the partition identified by {@code key}. */
   private Optional<Level> firstWith(TopicOrPartition key, List<Level> disks) {
     return disks.stream().filter(each -> reserve.stores(each.node(), key)).findFirst();
   }
@@ -300,42 +289,39 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
 
   private void waitForSpace() {
     if (isDelayOver || reserve.isAmple()) {
-      rest();
+      coolDown();
       return;
     }
     reserve.delayWrites(true);
-    if (!timers.isTimerActive(DelayOver.INSTANCE)) {
-      timers.startSingleTimer(DelayOver.INSTANCE, DELAY_MAX);
+    if (!timers.isTimerActive(Timer.DELAY_OVER)) {
+      timers.startSingleTimer(Timer.DELAY_OVER, Timeouts.SPACE_WAIT);
     }
     fruitless.clear(); // after the wait, retry partitions that could free nothing
     pause(SHORT_PAUSE);
   }
 
   private void pause(Duration duration) {
-    phase = Phase.PAUSING;
-    timers.startSingleTimer(AskAgain.INSTANCE, duration);
+    phase = Phase.FREEING;
+    timers.startSingleTimer(Timer.PAUSE_OVER, duration);
   }
 
-  /**
-   * Stops freeing space although space is still low, and starts a short cooldown so that not every
-   * write triggers another round of requests to the partitions.
-   */
-  private void rest() {
-    timers.startSingleTimer(Rested.INSTANCE, SHORT_PAUSE);
+  /** Stops trying to free space for a moment, so that not every write queries all partitions. */
+  private void coolDown() {
+    timers.startSingleTimer(Timer.COOLDOWN_OVER, SHORT_PAUSE);
     finish();
   }
 
-  private void report(DiskPressure pressure, Collection<ActorRef<PartitionProtocol.Command>> to) {
+  private void startRound(
+      DiskPressure pressure, Collection<ActorRef<PartitionProtocol.Command>> to) {
+    phase = Phase.FREEING;
     step = pressure.step();
-    phase = step == Step.LOW ? Phase.ASKING : Phase.FREEING;
     round++;
-    missingAnswers = to.size();
-    hasFreed = false;
+    missingReports = to.size();
     if (to.isEmpty()) {
-      allAnswered();
+      endRound();
       return;
     }
-    timers.startSingleTimer(Phase.ASKING, new Overdue(round), TIMEOUT);
+    timers.startSingleTimer(Timer.REPORTS_OVERDUE, TIMEOUT);
     to.forEach(each -> each.tell(new DiskLow(round, pressure, getContext().getSelf())));
   }
 
@@ -345,34 +331,37 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (report.round() != round) {
       return;
     }
-    if (report.messageBytes() > 0 || report.diskBytes() > 0) {
-      hasFreed = true;
+    findings = findings.with(report);
+    if (freedSpace(report)) {
       fruitless.remove(new Attempt(report.partition(), step));
     }
     for (Reclaimable each : report.reclaimable()) {
       candidates.add(
           new Candidate(new Attempt(report.partition(), each.step()), report.key(), each));
     }
-    isUploading |= report.isUploading();
-    isSealing |= report.isSealing();
-    if (--missingAnswers == 0) {
-      allAnswered();
+    if (--missingReports == 0) {
+      endRound();
     }
   }
 
-  private void allAnswered() {
-    timers.cancel(Phase.ASKING);
+  private static boolean freedSpace(Report report) {
+    return report.messageBytes() > 0 || report.diskBytes() > 0;
+  }
+
+  private void endRound() {
+    timers.cancel(Timer.REPORTS_OVERDUE);
     round++; // a late report must not end this round again
     Optional<Level> disk = nextDisk();
     Step next = candidates.isEmpty() ? null : candidates.element().space().step();
     boolean mayHelp =
-        isSealing || waiting.values().stream().anyMatch(key -> reserve.rejection(key) == null);
-    if (hasFreed || reserve.low().isEmpty()) {
+        findings.isSealing()
+            || waiting.values().stream().anyMatch(key -> reserve.rejection(key) == null);
+    if (findings.hasFreed() || reserve.low().isEmpty()) {
       fruitlessRounds = 0;
-      look();
+      checkSpace();
     } else if (step == Step.SEAL) {
       pause(PAUSE);
-    } else if (next != Step.EVICT && isUploading && mayWait()) {
+    } else if (next != Step.EVICT && findings.isUploading() && mayWait()) {
       waitForSpace();
     } else if (next != null && next.compareTo(Step.SEAL) < 0) {
       raisePressure(next, disk.orElseThrow());
@@ -381,14 +370,11 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     } else if (next != null) {
       raisePressure(next, disk.orElseThrow());
     } else {
-      rest();
+      coolDown();
     }
   }
 
-  /**
-   * Discards candidate partitions until the first one in the queue could free space on a disk that
-   * needs it, and returns that disk.
-   */
+  /** Returns the next disk to free space on, and drops the candidates that cannot help. */
   private Optional<Level> nextDisk() {
     List<Level> low = reserve.low();
     Set<String> rejecting = rejecting();
@@ -404,10 +390,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     return Optional.empty();
   }
 
-  /**
-   * Selects the oldest segments that the step {@code next} must reclaim to restore the disk's
-   * reserve, and tells their partitions to reclaim them.
-   */
+  /** Tells the partitions with the oldest segments to free just enough to restore the reserve. */
   private void raisePressure(Step next, Level disk) {
     Set<ActorRef<PartitionProtocol.Command>> affected = new HashSet<>();
     List<Candidate> elsewhere = new ArrayList<>();
@@ -429,18 +412,17 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
     if (next != Step.EVICT && next != Step.SEAL) {
       logDeletion(disk);
     }
-    report(new DiskPressure(next, untilMillis, missing), affected);
+    startRound(new DiskPressure(next, untilMillis, missing), affected);
   }
 
   private void logDeletion(Level disk) {
     if (deletionLines.allows(NodeClock.monotonicNanos())) {
-
       getContext()
           .getLog()
           .warn(
-              "{} has {} free, less than --min-free-space ({}):"
-                  + " deleting finished messages of its topics before their retention ends, oldest"
-                  + " first. /stats counts them as early_deleted_bytes",
+              "{} has {} free, less than --min-free-space ({}): deleting finished messages of its"
+                  + " topics before their retention ends, oldest first."
+                  + " /stats counts them as early_deleted_bytes",
               DiskReserve.name(disk),
               DiskReserve.free(disk),
               ByteSize.format(disk.reserveBytes()));
@@ -450,21 +432,25 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   private void finish() {
     boolean isExhausted = reserve.isExhausted();
     // After a failover, the disk counts as full until its whole reserve is free again.
-    boolean isFull = isExhausted || (isFailedOver && reserve.isLow());
-    isFailedOver = reserve.others().failOverIf(isFull, reserve.own().reserveBytes());
-    boolean isMoving = isFailedOver && !partitions.get().isEmpty();
-    if (!isMoving) {
-      timers.cancel(NotMoved.INSTANCE);
-      isMoveLate = false;
-    } else if (!timers.isTimerActive(NotMoved.INSTANCE)) {
-      timers.startSingleTimer(NotMoved.INSTANCE, MOVE_MAX);
-    }
-    decide(isFull, isExhausted && (!isFailedOver || isMoveLate));
-    if (isMoving && !isMoveLate) {
+    boolean isFull = isExhausted || (failover != Failover.NONE && reserve.isLow());
+    failOverIf(isFull);
+    decide(isFull, isExhausted && (failover == Failover.NONE || failover == Failover.OVERDUE));
+    if (failover == Failover.RUNNING) {
       endDelay();
-      phase = Phase.IDLE; // keep publishes waiting; partitions pass them to the next leader
+      phase = Phase.IDLE; // waiting publishes are later forwarded to the new leader
     } else {
       release();
+    }
+  }
+
+  private void failOverIf(boolean isFull) {
+    boolean isFailedOver = reserve.others().failOverIf(isFull, reserve.own().reserveBytes());
+    if (!isFailedOver || partitions.get().isEmpty()) {
+      failover = isFailedOver ? Failover.DONE : Failover.NONE;
+      timers.cancel(Timer.FAILOVER_OVERDUE);
+    } else if (failover == Failover.NONE || failover == Failover.DONE) {
+      failover = Failover.RUNNING;
+      timers.startSingleTimer(Timer.FAILOVER_OVERDUE, Timeouts.FAILOVER);
     }
   }
 
@@ -486,7 +472,7 @@ public final class DiskKeeper extends AbstractOnMessageBehavior<DiskKeeper.Comma
   }
 
   private void endDelay() {
-    timers.cancel(DelayOver.INSTANCE);
+    timers.cancel(Timer.DELAY_OVER);
     reserve.delayWrites(false);
   }
 

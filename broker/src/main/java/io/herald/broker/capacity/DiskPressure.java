@@ -4,8 +4,7 @@ package io.herald.broker.capacity;
  * How urgently a partition must free disk space. {@link DiskKeeper} raises the pressure until
  * enough is free, and {@code SegmentPlanner} decides which actions the pressure requires.
  *
- * @param untilMillis only segments written up to this time are evicted or deleted; epoch
- *     milliseconds
+ * @param untilMillis only segments written up to this time (epoch ms) are evicted or deleted
  * @param missingBytes compaction stops when it has freed this much
  */
 public record DiskPressure(Step step, long untilMillis, long missingBytes) {
@@ -26,7 +25,7 @@ public record DiskPressure(Step step, long untilMillis, long missingBytes) {
     COMPACT,
     /** The disk is full: open segments are sealed, to be compressed, uploaded or compacted. */
     SEAL,
-    /** The disk is still full: all finished messages are removed, including older history. */
+    /** The disk is still full: all finished segments are deleted, including archived segments. */
     LAST_RESORT
   }
 

@@ -22,14 +22,11 @@ import java.util.stream.Stream;
 /**
  * Reserves disk space, so that channels can still store their progress and dead letters when
  * publishers have filled the rest. Every partition calls {@link #roomFor} before it writes
- * messages. {@link DiskKeeper} frees space when the disk is filling up.
+ * messages, and {@link DiskKeeper} frees space. Thread-safe.
  *
- * <p>With replication, low space on {@link PeerDisks} also causes messages to be deleted and
- * publishes to be rejected, but only in the partitions that have a replica on that disk. Every
- * {@code key} parameter identifies a topic or partition that runs on this node, and is therefore
- * stored on the local disk.
- *
- * <p>Thread-safe.
+ * <p>With replication, low space on {@link PeerDisks} also causes deletions and rejections, but
+ * only in the partitions with a replica on that disk. Every {@code key} parameter identifies a
+ * topic or partition that runs on this node, and is therefore stored on the local disk.
  */
 public final class DiskReserve {
   private static final long MIB = 1L << 20;
@@ -39,10 +36,7 @@ public final class DiskReserve {
   private static final int SEGMENTS_MIN = 32;
   private static final int MANY_PARTITIONS = 1_000;
 
-  /**
-   * How long a disk counts as recently low on space. A disk that is too small for the configured
-   * retention runs low repeatedly.
-   */
+  /** How long a disk counts as recently low on space, and so as likely to run low again. */
   private static final long RECENT_NANOS = Duration.ofHours(1).toNanos();
 
   /** Whether a partition's messages fit on the disk. */
@@ -66,16 +60,12 @@ public final class DiskReserve {
 
   private volatile ActorRef<DiskKeeper.Command> keeper;
   private volatile BooleanSupplier idleSpace = () -> false;
-  private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // last low, by node
+  private final Map<String, Long> lowNanos = new ConcurrentHashMap<>(); // last low space, by node
   private volatile boolean delaysWrites;
   private volatile String trouble;
   private volatile Map<String, String> rejections = Map.of(); // errors by node, local node first
 
-  /**
-   * Creates the reserve for a disk.
-   *
-   * @param minFreeBytes the setting {@code --min-free-space}; 0 = derived from the disk size
-   */
+  /** {@code minFreeBytes} is {@code --min-free-space}; 0 derives the reserve from the disk size. */
   public DiskReserve(DiskSpace disk, PeerDisks others, long minFreeBytes) {
     this.disk = disk;
     this.others = others;
@@ -88,15 +78,14 @@ public final class DiskReserve {
     keeper = diskKeeper;
   }
 
-  /** Sets the test for whether passivated partitions are about to be started to free space. */
+  /** Sets the callback that tells whether a passivated partition will soon start and free space. */
   public void idleSpace(BooleanSupplier isAvailable) {
     idleSpace = isAvailable;
   }
 
   /**
-   * The size below which a partition is not worth starting just to free space, given the number of
-   * partitions. Starting thousands of tiny partitions would fill the heap, and together they would
-   * free less than a quarter of the reserve.
+   * The size below which a passivated partition is not worth starting to free disk space. Thousands
+   * of such partitions would fill the heap, but together free less than a quarter of the reserve.
    */
   public long negligibleBytes(int partitions) {
     return partitions < MANY_PARTITIONS ? 0 : reserve / 4 / partitions;
@@ -117,10 +106,7 @@ public final class DiskReserve {
     return recentlyLow().findAny().isPresent();
   }
 
-  /**
-   * Whether one of a partition's disks has recently been low on space. If so, the partition must
-   * not stay passivated while it could free space.
-   */
+  /** Whether a disk with a replica of this partition has been low on space within the last hour. */
   public boolean wasLowRecently(TopicOrPartition key) {
     return recentlyLow().anyMatch(node -> stores(node, key));
   }
@@ -131,7 +117,7 @@ public final class DiskReserve {
         .map(Map.Entry::getKey);
   }
 
-  /** Whether a partition has a replica on the disk with this {@link Level#node}. */
+  /** Whether the given node has a replica of a partition. An empty name means the local node. */
   boolean stores(String node, TopicOrPartition key) {
     return node.isEmpty() || others.stores(node, key);
   }
@@ -140,9 +126,7 @@ public final class DiskReserve {
     return node.isEmpty() || others.needs(node, key);
   }
 
-  /**
-   * The disks that at least one partition needs in order to commit writes; this node's is first.
-   */
+  /** The disks that some partition's writes must reach to be committed; the local disk is first. */
   private List<Level> needed() {
     return Stream.concat(Stream.of(own()), others.needed().stream()).toList();
   }
@@ -156,10 +140,7 @@ public final class DiskReserve {
     return trouble;
   }
 
-  /**
-   * Why a topic or partition rejects publishes because of one of its disks; null if it accepts
-   * them.
-   */
+  /** Why a topic or partition rejects publishes because of a full disk; null if it accepts them. */
   public String rejection(TopicOrPartition key) {
     Map<String, String> all = rejections;
     return all.isEmpty()
@@ -198,7 +179,7 @@ public final class DiskReserve {
 
   /**
    * Whether an append may be written into the disk reserve. It must be an internal append, such as
-   * a dead letter, on which a consumer's progress depends, and its batch of {@code bytes} must fit.
+   * a dead letter, and its batch of {@code bytes} must fit.
    */
   public boolean hasRoomForProgress(
       TopicOrPartition key, PartitionProtocol.Append append, long bytes) {
@@ -212,8 +193,8 @@ public final class DiskReserve {
   }
 
   /**
-   * How many bytes a compaction may write: a quarter of the free space. With replication, the
-   * compacted copy is temporarily stored twice, and the other half of the space is left for
+   * How many bytes a compaction may write: a quarter of the free space. With replication, its
+   * output is briefly stored twice, and the other half of the free space must remain for the
    * channels.
    */
   public long copyBytesMax(TopicOrPartition key) {
@@ -227,8 +208,7 @@ public final class DiskReserve {
 
   /** Whether compression may soon free space on a disk that is low. */
   boolean isCompressing() {
-    // Ignore compression on a full replica that writes do not need to reach. Publishes
-    // continue without that replica, so they should not be delayed for it.
+    // Ignore compression on a full replica if publishes can be committed without that replica.
     Stream<Level> withRoom = others.all().stream().filter(other -> !other.isExhausted());
     return (isLow() && disk.compression().isPending())
         || Stream.concat(others.needed().stream(), withRoom)
@@ -272,10 +252,7 @@ public final class DiskReserve {
     keeper.tell(DiskKeeper.Check.INSTANCE);
   }
 
-  /**
-   * Like {@link #free}, on behalf of a partition, which receives {@link DiskKeeper.DiskChecked}
-   * afterwards.
-   */
+  /** Like {@link #free}, and then sends {@link DiskKeeper.DiskChecked} to the partition. */
   public void freeFor(ActorRef<PartitionProtocol.Command> partition, TopicOrPartition key) {
     keeper.tell(new DiskKeeper.FreeSpace(partition, key));
   }
@@ -300,12 +277,12 @@ public final class DiskReserve {
     return disk.freeBytes() < reserve && disk.absence().isEmpty();
   }
 
-  /** Whether only the space reserved for channel progress is left, or the disk is unavailable. */
+  /** Whether the local disk has almost no room left for new messages, or is unavailable. */
   boolean isExhausted() {
     return own().isExhausted() || disk.absence().isPresent();
   }
 
-  /** The disks that writes must reach and that have only the space for channel progress left. */
+  /** The disks that writes must reach to be committed, and that have no room for new messages. */
   Stream<Level> exhausted() {
     return Stream.concat(
         isExhausted() ? Stream.of(own()) : Stream.empty(),
@@ -317,12 +294,7 @@ public final class DiskReserve {
     return !isLow() && others.needed().stream().allMatch(other -> other.missingBytes() == 0);
   }
 
-  /**
-   * Records the result of {@link DiskKeeper}'s check.
-   *
-   * @param isFull whether this node's disk is full
-   * @param rejects whether publishes are rejected for that reason
-   */
+  /** Records whether the local disk is full, and whether publishes are rejected because of it. */
   void set(boolean isFull, boolean rejects) {
     trouble = isFull ? explanation(own()) : null;
     Map<String, String> reasons = new TreeMap<>();
@@ -342,9 +314,9 @@ public final class DiskReserve {
   }
 
   private static String fullness(Level full) {
-    return ("%s is full: %s free, which is reserved for channel progress, and no"
-            + " finished messages are left to delete; let consumers finish messages,"
-            + " delete topics or channels, or free space on the disk")
+    return ("%s is full: %s free, which is reserved for channel progress,"
+            + " and no finished messages are left to delete;"
+            + " let consumers finish messages, delete topics or channels, or free space on the disk")
         .formatted(name(full), free(full));
   }
 
@@ -357,8 +329,7 @@ public final class DiskReserve {
   }
 
   /**
-   * Maximum size of a segment. It is lower on a small disk, so that there is always a segment to
-   * delete.
+   * The maximum segment size. It is lower on a small disk, so that a segment can always be deleted.
    */
   public long segmentBytesMax() {
     return segmentBytesMax;

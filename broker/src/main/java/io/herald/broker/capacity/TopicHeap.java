@@ -24,46 +24,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The policy for {@link HeapBudget#TOPICS}. Each topic and channel uses some heap, even if it is
- * unused, and clients can create any number of them. Without a limit, they could fill the heap and
- * crash the node, and crash it again whenever it starts and opens them all.
+ * Limits the heap for topics and channels to {@link HeapBudget#TOPICS}. Otherwise, clients could
+ * create enough of them to crash the node, and to crash it again at every start. Thread-safe.
  *
  * <p>A passivated topic is charged as if it were running, so restarting it never needs more budget.
- * A {@code Topic} reserves heap before it grows. With a shared store, it reserves the heap on its
- * own node. Its partitions can run on any node, but this evens out because they are spread evenly.
- * Thread-safe.
+ * A topic reserves heap on its own node before it grows. With a shared store, its partitions may
+ * run on other nodes, but partitions are spread evenly, so the error is small.
  */
 public final class TopicHeap {
-  /**
-   * Measured heap size of a running topic with one partition that has stored messages, and no
-   * channels. Further partitions need less, but count the same.
-   */
+  /** Measured heap size of a running topic with one partition; charged for every partition. */
   static final long PARTITION_BYTES = 28 << 10;
 
   /** Measured heap size of a channel that has delivered messages, per partition. */
   static final long CHANNEL_BYTES = 18 << 10;
 
-  /**
-   * The interval between recounts of the topics' heap usage grows by its base value for each 5,000
-   * topics, because a recount takes longer with more topics.
-   */
+  /** The interval between recounts of heap usage grows by its base value per this many topics. */
   private static final int TOPICS_PER_RECOUNT = 5_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(TopicHeap.class);
 
-  /**
-   * Minimum time between recounts of the topics' heap usage. A recount takes a millisecond or two,
-   * and clients that keep retrying a rejected request would otherwise trigger one each time.
-   */
+  /** Minimum time between recounts of heap usage. Each takes 1 to 2 ms, and clients may retry. */
   private static final long RECOUNT_NANOS = 100_000_000;
 
   /** Before heap is reserved, the usage is recounted if the last count is older than this. */
   private static final long COUNT_AGE_NANOS_MAX = Duration.ofSeconds(1).toNanos();
 
-  /**
-   * How long heap stays reserved for a new topic or channel. By then, the topic or channel either
-   * is counted through this node's statistics or runs on other nodes.
-   */
+  /** How long heap stays reserved for a new topic or channel that has not started on this node. */
   private static final long GRANT_NANOS = Duration.ofSeconds(10).toNanos();
 
   private final BrokerStats stats;
@@ -71,18 +57,14 @@ public final class TopicHeap {
   private final int weight;
   private final Map<TopicName, Long> counted = new HashMap<>(); // bytes charged to the budget
 
-  /** The grants by topic and then by channel; the empty key stands for the topic's partitions. */
+  /** The reserved heap by topic, then by channel; the empty key is for the topic's partitions. */
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
 
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
   private Map<TopicName, Long> loading = new HashMap<>(); // bytes for topics still loading
   private OptionalLong countedAt = OptionalLong.empty();
 
-  /**
-   * Heap reserved for a topic or channel that may not have started yet.
-   *
-   * @param partitions the number of partitions in which it will run
-   */
+  /** Heap reserved for a topic or channel that is about to start in this many partitions. */
   private record Grant(long partitions, long at) {}
 
   /**
@@ -136,15 +118,15 @@ public final class TopicHeap {
       return null;
     }
     String rejection =
-        ("this node cannot create more topics or channels: they would exceed their"
-                + " memory budget of %s; delete some, or restart the node with a larger"
-                + " HERALD_HEAP")
+        ("this node cannot create more topics or channels:"
+                + " they would exceed their memory budget of %s;"
+                + " delete some, or restart the node with a larger HERALD_HEAP")
             .formatted(ByteSize.format(budget.bytesMax() >> 20 << 20));
     String ending = fullLines.suffix(now);
     if (ending != null) {
       String lent =
           budget.limitBytes() < budget.bytesMax()
-              ? ". Connections have borrowed the rest, so closing some also helps: "
+              ? ". Connections are using the rest of this budget, so closing some also helps: "
                   + HeapBudget.CONNECTIONS.describe()
               : "";
       LOG.warn(
@@ -158,10 +140,7 @@ public final class TopicHeap {
     return rejection;
   }
 
-  /**
-   * Reserves heap, or returns false if there is not enough. {@code now} is from {@code
-   * NodeClock.monotonicNanos()}.
-   */
+  /** Reserves heap, or returns false if there is not enough. {@code now} is in monotonic nanos. */
   synchronized boolean take(
       TopicName topic, long partitions, Map<ChannelName, Long> channels, long now) {
     Map<Optional<ChannelName>, Long> added = new HashMap<>();
@@ -204,7 +183,7 @@ public final class TopicHeap {
     }
   }
 
-  /** Brings the budget up to date, because topics and channels also stop and move between nodes. */
+  /** Recounts the heap usage, which changes as topics and channels stop or move between nodes. */
   public synchronized void count(long now) {
     grants
         .values()
@@ -233,32 +212,23 @@ public final class TopicHeap {
     }
   }
 
-  /**
-   * Releases the heap charged for a topic that was deleted or could not be created. Call it after
-   * removing the topic from the statistics.
-   */
+  /** Releases a topic's heap. Call it after removing the topic from the statistics. */
   public synchronized void release(TopicName topic) {
     grants.remove(topic);
     loading.remove(topic);
     count(topic);
   }
 
-  /**
-   * Releases the heap charged for a channel that was deleted or could not be created. Call it after
-   * removing the channel from the statistics.
-   */
+  /** Releases a channel's heap. Call it after removing the channel from the statistics. */
   public synchronized void release(TopicName topic, ChannelName channel) {
     if (grants.containsKey(topic)) {
       grants.get(topic).remove(Optional.of(channel));
     }
-    loading.remove(topic); // the estimate from startup still includes the channel
+    loading.remove(topic); // the topic's startup estimate still counts this channel
     count(topic);
   }
 
-  /**
-   * The heap needed for a topic's partitions and channels on this node, including those about to
-   * start.
-   */
+  /** The heap that a topic's running and starting partitions and channels need on this node. */
   private long bytes(TopicName name, Map<Optional<ChannelName>, Grant> granted) {
     TopicStats topic = stats.topics().get(name);
     long bytes = partitions(topic, Optional.empty()) * PARTITION_BYTES;
@@ -284,8 +254,7 @@ public final class TopicHeap {
   }
 
   /**
-   * Checks that the heap is large enough for the stored topics, before they are opened. Otherwise,
-   * the node would run for a while and then crash.
+   * Checks that the stored topics fit in the heap, so that the node does not crash after a while.
    *
    * @throws IllegalStateException if the heap is too small; the message explains the fix
    */
@@ -295,8 +264,8 @@ public final class TopicHeap {
     long bytes = persistenceIds.stream().mapToLong(TopicHeap::storedBytes).sum();
     if (bytes > heapBytes / 3 * 2) {
       throw new IllegalStateException(
-          ("%d topics with %d channels need about %d MiB of memory, and this node has %d MiB; start"
-                  + " it with HERALD_HEAP=%dm")
+          ("%d topics with %d channels need about %d MiB of memory, and this node has %d MiB;"
+                  + " start it with HERALD_HEAP=%dm")
               .formatted(topics, channels, bytes >> 20, heapBytes >> 20, (4 * bytes) >> 20));
     }
   }

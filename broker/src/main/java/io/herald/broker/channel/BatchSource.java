@@ -31,15 +31,10 @@ import java.util.TreeSet;
  * </pre>
  */
 final class BatchSource {
-  /**
-   * Bytes requested per read. Without read-ahead, individually published messages would be read one
-   * at a time.
-   */
+  /** Bytes requested per read, so that small batches are not read one at a time. */
   private static final int AHEAD_BYTES = 64 * 1024;
 
-  /**
-   * How much of a large batch is kept while the memory budget is low. The rest is read again later.
-   */
+  /** How much of a large batch is kept while memory is low. The rest is read again later. */
   private static final int KEPT_BYTES = 2 * AHEAD_BYTES;
 
   /** One read from the store may use at most the free memory budget divided by this number. */
@@ -47,9 +42,7 @@ final class BatchSource {
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
-  /**
-   * How often an idle channel checks whether other channels need the memory that its batches use.
-   */
+  /** How often an idle channel checks whether it must drop its buffered batches to free memory. */
   private static final long CHECK_MILLIS = 1000;
 
   private final ChannelContext context;
@@ -58,26 +51,24 @@ final class BatchSource {
   private final ChannelLedger ledger;
   private final Restores restores;
   private final ForeignMessages foreign;
-  private OffsetRanges imported = OffsetRanges.EMPTY; // for other channels; survives restarts
+  private OffsetRanges imported = OffsetRanges.EMPTY; // offsets meant for other channels
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
-  private long heldBytes; // total size of the batches
+  private long bufferedBytes;
   private long countedBytes; // bytes currently charged to the budget
   private long readableTo;
   private boolean isAsking;
   private long request; // number of the latest read request; older replies are ignored
   private HistoryReader.Reading reading;
 
-  /**
-   * End of the segment being read. Messages missing from the segment below this offset are lost.
-   */
+  /** The end offset of the segment that is being read from the store. */
   private long readingEnd;
 
   private boolean isLastReadEmpty;
   private boolean isFromArchive;
   private boolean isLate; // the last read has failed, or is taking too long
-  private boolean awaitsAge; // reading until a batch arrives, to check it for expiry
+  private boolean awaitsAge; // a read was started to check the next message's TTL
   private long pulls;
 
   BatchSource(
@@ -101,11 +92,7 @@ final class BatchSource {
     return readableTo;
   }
 
-  /**
-   * Makes messages readable up to an offset; {@code foreignCount} of them are for other channels.
-   *
-   * @return the number of newly readable messages for this channel
-   */
+  /** Allows reading up to {@code offset}. Returns how many messages that adds for this channel. */
   long makeReadable(long offset, long foreignCount) {
     long added = Math.max(0, restores.count(readableTo, offset) - foreignCount);
     readableTo = offset;
@@ -128,10 +115,7 @@ final class BatchSource {
     deferred.exclude(unread);
   }
 
-  /**
-   * Number of unread messages, excluding those known to be cancelled, deferred or for other
-   * channels.
-   */
+  /** The number of unread messages, except those canceled, deferred, lost or for other channels. */
   long unread() {
     long ahead = restores.count(ledger.readOffset(), readableTo);
     if (ahead <= 0) {
@@ -163,10 +147,7 @@ final class BatchSource {
     return lost.isEmpty() ? 0 : lost.without(foreign()).offsetCount();
   }
 
-  /**
-   * Discards the buffered batches and deferral counts after offsets have been declared lost in the
-   * ledger.
-   */
+  /** Drops the buffered batches, and stops counting lost messages as deferred. */
   void offsetsLost() {
     deferred.exclude(ledger.lost());
     clear();
@@ -206,10 +187,7 @@ final class BatchSource {
         .gapsWithin(ledger.readOffset(), readableTo);
   }
 
-  /**
-   * When the next unread deferred message is due, in epoch milliseconds; Long.MAX_VALUE if there is
-   * none.
-   */
+  /** When the next unread deferred message is due, in epoch ms; Long.MAX_VALUE if there is none. */
   long nextDueMillis() {
     return hasUnread() ? deferred.nextDueMillis() : Long.MAX_VALUE;
   }
@@ -224,10 +202,7 @@ final class BatchSource {
     return ledger.readOffset() < readableTo;
   }
 
-  /**
-   * Whether the next unread message cannot be read at the moment. If so, other deliveries must not
-   * wait for it.
-   */
+  /** Whether reading new messages is stalled. If so, redeliveries must not wait for the read. */
   boolean isStalled() {
     return isLate && batches.isEmpty();
   }
@@ -239,7 +214,7 @@ final class BatchSource {
 
   /**
    * Handles a new batch and returns the number of its messages that are for this channel. A channel
-   * without consumers does not retain the batch, because there may be thousands of such channels.
+   * without consumers does not buffer the batch, because there may be thousands of such channels.
    */
   long tailAdvanced(ChannelProtocol.TailAdvanced advanced) {
     MessageBatch batch = advanced.batch();
@@ -248,17 +223,15 @@ final class BatchSource {
     long added = makeReadable(advanced.tail(), foreignCount);
     boolean isNext = batches.isEmpty() && batch.contains(ledger.readOffset());
     if (isNext && !isAsking && reading == null && ledger.consumerCount() > 0) {
-      hold(batch);
+      buffer(batch);
     }
     return added;
   }
 
-  /**
-   * Discards everything that was read or requested, because reading continues at another offset.
-   */
+  /** Discards the buffered batches, and cancels any read in progress. */
   void clear() {
     batches.clear();
-    heldBytes = 0;
+    bufferedBytes = 0;
     countedBytes = budget.recountChannel(countedBytes, 0);
     stopReading();
     isLate = false;
@@ -268,13 +241,13 @@ final class BatchSource {
     discardReadDeferrals();
   }
 
-  private void hold(MessageBatch batch) {
+  private void buffer(MessageBatch batch) {
     awaitsAge = false;
     batches.add(batch);
-    heldBytes += batch.heapBytes();
+    bufferedBytes += batch.heapBytes();
   }
 
-  boolean holdsNone() {
+  boolean isBufferEmpty() {
     return batches.isEmpty();
   }
 
@@ -287,8 +260,8 @@ final class BatchSource {
    * Charges the buffered batches to the heap budget. If the budget is low, keeps only the start of
    * a large first batch. If the budget is exceeded, drops all batches; they are read again later.
    */
-  private void countHeld() {
-    countedBytes = budget.recountChannel(countedBytes, heldBytes);
+  private void chargeBuffered() {
+    countedBytes = budget.recountChannel(countedBytes, bufferedBytes);
     MessageBatch first = batches.peek();
     if (first != null
         && first.sizeBytes() > 2 * KEPT_BYTES
@@ -296,8 +269,8 @@ final class BatchSource {
         && first.contains(ledger.readOffset())
         && isBudgetLow(0)) {
       clear();
-      hold(first.from(ledger.readOffset()).prefix(KEPT_BYTES).compacted());
-      countedBytes = budget.recountChannel(countedBytes, heldBytes);
+      buffer(first.from(ledger.readOffset()).prefix(KEPT_BYTES).compacted());
+      countedBytes = budget.recountChannel(countedBytes, bufferedBytes);
     }
     if (countedBytes > 0 && !budget.fits(0)) {
       clear();
@@ -327,8 +300,8 @@ final class BatchSource {
     while (!batches.isEmpty()) {
       MessageBatch batch = batches.peek();
       if (batch.endOffset() <= ledger.readOffset()) {
-        heldBytes -= batch.heapBytes();
-        batches.remove(); // a newly appended batch is buffered only if the queue is empty
+        bufferedBytes -= batch.heapBytes();
+        batches.remove(); // tailAdvanced buffers a new batch only if this queue is empty
       } else if (!hasUnread()) {
         return null;
       } else if (batch.baseOffset() > ledger.readOffset()) {
@@ -349,10 +322,7 @@ final class BatchSource {
     lose(restores.advance(ledger.readOffset(), 0));
   }
 
-  /**
-   * Handles messages missing from the log: deleted by the retention of an ephemeral topic, or
-   * damaged.
-   */
+  /** Skips and reports messages that are damaged, or that an ephemeral topic has dropped. */
   private void lose(long upTo) {
     long end = Math.min(upTo, readableTo);
     long lost = restores.count(ledger.readOffset(), end);
@@ -366,20 +336,18 @@ final class BatchSource {
   }
 
   /**
-   * Requests more messages if consumers have capacity and no messages are in memory. When
-   * streaming, the next batches are prefetched while the last one is being delivered, so that
-   * consumers do not wait.
+   * Requests more messages if a consumer is ready and none are buffered. When streaming from the
+   * store, the next read already starts while the last buffered batch is being delivered.
    *
-   * @param isAgeWanted whether to read even if no consumer has capacity, to check whether the next
-   *     message has expired
+   * @param isAgeWanted whether to read even without a ready consumer, to check a message's TTL
    */
   void readAhead(boolean isAgeWanted) {
-    countHeld();
+    chargeBuffered();
     awaitsAge = (awaitsAge || isAgeWanted) && batches.isEmpty();
     boolean isNeeded =
         batches.isEmpty()
             ? ledger.wantsUnread() || awaitsAge || isLate // retry a failed read even without RDY
-            : reading != null && batches.size() == 1 && !isBudgetLow(heldBytes);
+            : reading != null && batches.size() == 1 && !isBudgetLow(bufferedBytes);
     if (isAsking || !hasUnread() || !isNeeded) {
       return;
     }
@@ -406,7 +374,7 @@ final class BatchSource {
     isAsking = false;
     isLate &= reply instanceof ReadReply.Stored;
     if (reply instanceof ReadReply.Found found) {
-      found.batches().forEach(this::hold);
+      found.batches().forEach(this::buffer);
     } else if (reply instanceof ReadReply.Missing missing) {
       lose(missing.nextOffset());
     } else if (reply instanceof ReadReply.Stored stored) {
@@ -431,7 +399,7 @@ final class BatchSource {
       pause();
     } else if (pulled.isPresent()) {
       isLastReadEmpty = false;
-      pulled.get().forEach(this::hold);
+      pulled.get().forEach(this::buffer);
     } else {
       reading = null;
       if (isLastReadEmpty) {

@@ -22,10 +22,8 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 
 /**
- * The context shared by all components of a {@link Channel}. The components and their callbacks run
- * in the channel's actor.
+ * What the components of a {@link Channel} share. They and their callbacks run in its actor.
  *
- * @param leaderEpoch this node's leadership of the partition; writes are valid only while it lasts
  * @param history reads messages that are no longer in the partition's cache
  * @param pending the number of asynchronous callbacks that have yet to run
  */
@@ -45,9 +43,9 @@ record ChannelContext(
   }
 
   /**
-   * Counts messages that leave the channel unprocessed. Filtered and removed messages are not
-   * counted for an ephemeral channel, such as the one that {@code herald tail} uses, because it is
-   * expected to skip some.
+   * Counts messages that leave the channel unprocessed. An ephemeral channel (as used by {@code
+   * herald tail}) is expected to skip messages, so its filtered and removed messages are not
+   * counted.
    */
   void discarded(Discards.Reason reason, long count) {
     boolean isChosen = reason == Discards.Reason.FILTERED || reason == Discards.Reason.REMOVED;
@@ -59,10 +57,7 @@ record ChannelContext(
     }
   }
 
-  /**
-   * Reports that the channel skips messages that it cannot deliver. An ephemeral topic drops
-   * messages by design, sometimes many times a second, so its drops are logged only at debug level.
-   */
+  /** Counts and logs missing messages; only at debug level if an ephemeral topic dropped them. */
   void reportMissing(long count, long fromOffset) {
     if (spec.partition().topic().isEphemeral()) {
       discarded(Discards.Reason.EPHEMERAL, count);
@@ -78,11 +73,7 @@ record ChannelContext(
     }
   }
 
-  /**
-   * Logs a failed read, unless the archive or a missing segment caused it, which is logged
-   * elsewhere. Reads also fail at the end of a shutdown, because streams can stop before the
-   * channel does.
-   */
+  /** Logs a failed read, except during a shutdown or if {@link NodeArchive} has logged it. */
   void logUnreadable(String what, Throwable failure) {
     if (NodeArchive.causeOf(failure).isPresent() || shared.directory().isDraining()) {
       return;
@@ -110,7 +101,6 @@ record ChannelContext(
     actor.pipeToSelf(stage, (value, failure) -> resumed(() -> next.accept(value, failure)));
   }
 
-  /** Sends {@link PartitionProtocol.Read}. */
   void read(long offset, int aheadBytes, Consumer<ReadReply> next) {
     pending.incrementAndGet();
     partition.tell(

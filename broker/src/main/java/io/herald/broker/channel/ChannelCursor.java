@@ -49,19 +49,13 @@ final class ChannelCursor {
   private static final SnapshotSchedule<CursorEvent, CursorState> SNAPSHOTS =
       new SnapshotSchedule<>(1000, CursorEvent::entryCount, CursorState::entryCount);
 
-  /**
-   * Maximum number of offset ranges of one kind per write. A larger flush is split, because it
-   * might not fit in a single write.
-   */
+  /** A flush is split into several writes if any of its lists has more offset ranges than this. */
   private static final int WRITE_RANGES_MAX = 50_000;
 
-  /**
-   * Delivery pauses if progress cannot be stored for this long, because the partition may be about
-   * to fail over.
-   */
+  /** Delivery pauses if progress cannot be stored for this long, because a failover may follow. */
   private static final long LATE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  static final String NOT_LEADER = "this node may no longer own the partition; try again";
+  static final String NOT_LEADER = "this node may no longer lead the partition; try again";
 
   private final ActorContext<ChannelProtocol.Command> context;
   private final TimerScheduler<ChannelProtocol.Command> timers;
@@ -74,11 +68,11 @@ final class ChannelCursor {
   private final List<Runnable> drainers = new ArrayList<>();
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
   private CursorState opened;
-  private CursorState unstored; // the initial state; null once any event may have been stored
+  private CursorState unstored; // initial state; null once an event may have been stored
   private long tail;
   private boolean isFlushing;
   private boolean hasPartFailed; // whether one write of the current flush has failed
-  private long unstoredSince; // start of the failing or running flush; 0 after a success
+  private long unstoredSince; // when the first unconfirmed flush began, in nanos; 0 if none
   private boolean isFlushScheduled;
   private boolean isSeeking;
 
@@ -120,9 +114,7 @@ final class ChannelCursor {
             leaderEpoch);
   }
 
-  /**
-   * Handles a reply from the store. Returns the cursor if it has just been loaded, otherwise null.
-   */
+  /** Handles a reply from the store. Returns the cursor if it has just been loaded, else null. */
   CursorState answered(Answered answered) {
     boolean wasOpen = opened != null;
     if (kept == null) {
@@ -133,11 +125,11 @@ final class ChannelCursor {
     return wasOpen ? null : opened;
   }
 
-  @SuppressWarnings("ReferenceEquality") // recovering any event or snapshot creates a new instance
+  @SuppressWarnings("ReferenceEquality") // state is the same object only if nothing was stored
   private void recovered() {
     CursorState state = kept.state();
     unstored = state == unstored ? unstored : null;
-    if (start.replayedTo() > state.replayedTo()) { // a new replay; persist its end in the cursor
+    if (start.replayedTo() > state.replayedTo()) { // store the end offset of a new replay
       open(start);
     } else if (state.readTo() > tail) {
       // A power failure lost messages that this cursor had already read. Rewind the cursor, or it
@@ -225,10 +217,7 @@ final class ChannelCursor {
     }
   }
 
-  /**
-   * Stores a cursor delta, split into several writes if it is large. All writes are queued at once,
-   * so that no other event, such as a seek, is stored between them.
-   */
+  /** Stores a delta. All parts of a large one are queued at once, so no seek comes in between. */
   private void persist(CursorAdvanced delta, Runnable onPersisted, Runnable onFailed) {
     List<CursorAdvanced> parts = delta.split(WRITE_RANGES_MAX);
     int last = parts.size() - 1;
@@ -254,18 +243,13 @@ final class ChannelCursor {
     }
   }
 
-  /**
-   * Flushes immediately. Runs {@code then} once all changes are stored or this node has lost the
-   * partition.
-   */
+  /** Flushes now. Runs {@code then} once all changes are stored, or this node no longer leads. */
   void drain(ChannelLedger ledger, Runnable then) {
     drainers.add(then);
     flush(ledger);
   }
 
-  /**
-   * Makes all flushes so far as durable as a publish. Without this call, they are fsynced later.
-   */
+  /** Makes all earlier flushes as durable as a publish, without waiting for the periodic fsync. */
   void sync(Runnable onSynced, Runnable onFailed) {
     if (kept == null || !leaderEpoch.isValid()) {
       onSynced.run();
@@ -275,9 +259,8 @@ final class ChannelCursor {
   }
 
   /**
-   * Whether messages may be delivered: not while leadership is uncertain or flushes are late. After
-   * a failover, the new leader would redeliver any messages that were finished here but not stored
-   * as finished.
+   * Whether messages may be delivered. Delivery pauses while leadership is uncertain or flushes are
+   * late, because a new leader would redeliver the messages whose FIN was not stored.
    */
   boolean mayDeliver() {
     return leaderEpoch.epoch() == 0
@@ -285,8 +268,7 @@ final class ChannelCursor {
             && (unstoredSince == 0 || NodeClock.monotonicNanos() - unstoredSince < LATE_NANOS));
   }
 
-  /** Returns the given reply, or an error if this node may have lost the partition. */
-  private StatusReply<Done> ifOwned(StatusReply<Done> answer) {
+  private StatusReply<Done> ifLeader(StatusReply<Done> answer) {
     return leaderEpoch.isValid() ? answer : StatusReply.error(NOT_LEADER);
   }
 
@@ -302,7 +284,7 @@ final class ChannelCursor {
     append(
         event,
         () -> done.accept(StatusReply.ack()),
-        () -> done.accept(ifOwned(StatusReply.error("the cursor could not be stored"))));
+        () -> done.accept(ifLeader(StatusReply.error("the cursor could not be stored"))));
   }
 
   /** The stored seeks. A volatile channel has none. */
@@ -315,16 +297,14 @@ final class ChannelCursor {
     return kept != null && (kept.isWriting() || kept.isInDoubt());
   }
 
-  /** Whether a new position is still being stored. */
+  /** Whether the new position of a seek is still being stored. */
   boolean isSeeking() {
     return isSeeking;
   }
 
   /**
-   * Stores a new position for the channel. Flushes are suspended in the meantime, because they
-   * would restore the old position. A write that may have failed is retried until it is confirmed.
-   *
-   * @param done receives the result
+   * Stores a new position for the channel, retrying for as long as this node leads. Flushes are
+   * suspended meanwhile, because they would restore the old position.
    */
   void seek(ChannelLedger ledger, Seek seek, Consumer<StatusReply<Done>> done) {
     isSeeking = true;
@@ -349,7 +329,7 @@ final class ChannelCursor {
     if (leaderEpoch.isValid()) {
       progress.set(seek.isRewind() ? Math.min(progress.get(), seek.offset()) : seek.offset());
     }
-    done.accept(ifOwned(StatusReply.ack()));
+    done.accept(ifLeader(StatusReply.ack()));
     if (!drainers.isEmpty()) {
       flush(ledger);
     }

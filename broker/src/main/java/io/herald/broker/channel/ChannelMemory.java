@@ -20,14 +20,11 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class ChannelMemory {
 
-  private static final LogLimit HELD_LOG = new LogLimit(Duration.ofMinutes(1));
+  private static final LogLimit THROTTLED_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit ORDER_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit REJECTED_LOG = new LogLimit(Duration.ofMinutes(1));
 
-  /**
-   * Allowance for the arrays of a channel that has no waiting messages. Usage below this size is
-   * not charged to the budget, so that it does not limit other channels.
-   */
+  /** A channel that uses less memory than this is not charged, unless it has waiting messages. */
   private static final int IDLE_BYTES = 8 << 10;
 
   /** The number of waiting messages that fit in {@code IDLE_BYTES}. */
@@ -39,9 +36,7 @@ final class ChannelMemory {
    */
   private final long readAheadBytes = HeapBudget.CHANNELS.bytesMax() / 32 * 15;
 
-  /**
-   * The channels in this process that have memory charged, so that a warning can name the largest.
-   */
+  /** The channels that have memory charged, so that a warning can name the largest. */
   private static final NodeRuntime.Local<Set<ChannelMemory>> CHARGED =
       new NodeRuntime.Local<>(ConcurrentHashMap::newKeySet);
 
@@ -62,10 +57,7 @@ final class ChannelMemory {
     }
   }
 
-  /**
-   * In an ordered channel, a message that waits behind another with the same key is tracked as just
-   * an offset. About this many such messages use the memory of one fully tracked message.
-   */
+  /** One in-flight message uses as much memory as this many that wait for their ordering key. */
   private static final int OFFSETS_PER_MESSAGE = 16;
 
   private final ChannelContext context;
@@ -77,7 +69,7 @@ final class ChannelMemory {
   private long ledgerBytes;
   private volatile long countedBytes; // includes the unread deferred messages
   private volatile Content content = Content.IN_FLIGHT;
-  private boolean isHolding;
+  private boolean isThrottling;
   private boolean isAtOrderLimit;
 
   ChannelMemory(
@@ -89,9 +81,7 @@ final class ChannelMemory {
     this.times = times;
   }
 
-  /**
-   * Applies the limits for the current budget usage; called before the channel reads more messages.
-   */
+  /** Adjusts the channel's limits to the budget's usage; called before reading more messages. */
   void limit() {
     long used = budget.effectiveBytes(0);
     ledger.order().limitMemory(used < readAheadBytes);
@@ -103,14 +93,13 @@ final class ChannelMemory {
     }
   }
 
-  /** Recalculates the channel's memory usage after an event. */
   void recount(boolean hasUnread) {
     long bytes = ledger.heapBytes() + times.heapBytes();
     count(bytes < IDLE_BYTES && ledger.isAllInFlight() ? 0 : bytes);
-    boolean wasHolding = isHolding;
-    isHolding = hasUnread && ledger.isLowOnMemory();
-    if (isHolding && !wasHolding) {
-      warn(HELD_LOG, "delivering new messages only as earlier ones are finished");
+    boolean wasThrottling = isThrottling;
+    isThrottling = hasUnread && ledger.isLowOnMemory();
+    if (isThrottling && !wasThrottling) {
+      warn(THROTTLED_LOG, "delivering new messages only as earlier ones are finished");
     }
     boolean wasAtOrderLimit = isAtOrderLimit;
     isAtOrderLimit = ledger.order().isLimitReached() && budget.effectiveBytes(0) >= readAheadBytes;
@@ -155,17 +144,14 @@ final class ChannelMemory {
     return ready == most ? Content.READY : Content.DEAD_LETTERS;
   }
 
-  /**
-   * Whether new messages are waiting for memory. If so, the channel must poll, because it is not
-   * notified when other channels release memory.
-   */
-  boolean isHolding() {
-    return isHolding || ledger.order().isLimitReached();
+  /** Whether a memory limit blocks new messages. The channel must then poll for free memory. */
+  boolean isThrottling() {
+    return isThrottling || ledger.order().isLimitReached();
   }
 
   /**
-   * Whether the channel must not be passivated, so that its memory stays charged. Otherwise, any
-   * number of channels could each fill the budget and be passivated, and then all restart at once.
+   * Whether the channel uses too much memory to be passivated. Passivation releases the channel's
+   * share of the budget. Many large channels could then restart at once and exceed the budget.
    */
   boolean mustStayCharged() {
     return ledger.waitingCount() > IDLE_MESSAGES;
@@ -181,8 +167,8 @@ final class ChannelMemory {
       context
           .log()
           .warn(
-              "{}: {}; {} messages are deferred. Use shorter delays, or raise"
-                  + " --max-deferred-per-channel",
+              "{}: {}; {} messages are deferred."
+                  + " Use shorter delays, or raise --max-deferred-per-channel",
               context.spec(),
               consequence,
               ledger.deferredCount());
@@ -204,20 +190,17 @@ final class ChannelMemory {
     }
   }
 
-  /**
-   * Describes what a topic uses its channel memory budget for. Whatever its channels have not
-   * charged is attributed to the trace events of {@link TimelineRecorder}.
-   */
+  /** Tells the operator what uses a topic's memory: its channels' state, or else trace events. */
   private static String advice(HeapBudget topic) {
     List<ChannelMemory> channels =
         CHARGED.get().stream().filter(each -> each.budget.owner().equals(topic.owner())).toList();
     if (channels.isEmpty()
         || channels.stream().mapToLong(each -> each.countedBytes).sum() < topic.ownBytes() / 2) {
-      return "That topic mostly holds trace events. Trace fewer of its channels";
+      return "That topic uses most of its memory for trace events. Trace fewer of its channels";
     }
     ChannelMemory largest =
         Collections.max(channels, Comparator.comparingLong(each -> each.countedBytes));
-    return "Its largest channel, %s, mostly holds %s"
+    return "Its largest channel, %s, uses most of its memory for %s"
         .formatted(largest.context.spec().name(), largest.content.advice);
   }
 

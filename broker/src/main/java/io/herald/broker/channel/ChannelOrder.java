@@ -12,10 +12,9 @@ import java.time.Duration;
 import java.util.stream.LongStream;
 
 /**
- * Rereads messages for {@link KeyOrder}, which tracks only their offsets. There are two reasons to
- * reread: to find the messages' keys after recovery or a change of the ordering setting, and to
- * expire messages that are blocked, waiting for their key or waiting out a REQ delay. Does not
- * retain message bodies. Runs in its {@link Channel}.
+ * Rereads messages for {@link KeyOrder}, which tracks only their offsets: to find their keys after
+ * a recovery or a change of {@code order-by}, and to check waiting messages against the TTL. Runs
+ * in its {@link Channel}.
  */
 final class ChannelOrder {
   private static final int ROUND_MAX = 8192;
@@ -85,12 +84,12 @@ final class ChannelOrder {
     }
   }
 
-  /** Triggers an immediate expiry check of the other messages, because one message has expired. */
+  /** Checks the waiting messages for expiry at once, because another message has just expired. */
   void foundExpired() {
     expiry.foundExpired();
   }
 
-  /** When {@link #proceed} must next be called, even without an event. */
+  /** When {@link #proceed} must next be called, in epoch milliseconds. */
   long nextWakeMillis() {
     return ageFetch.isBusy() || ledger.isPaused()
         ? Long.MAX_VALUE
@@ -187,8 +186,8 @@ final class ChannelOrder {
         expired.add(offset);
       } else {
         bornMillis = Math.min(bornMillis, born);
-        // Stop at the first unexpired publish time. Due times cannot end the scan, because a
-        // deferred message's TTL can start later than that of the messages after it.
+        // End the scan based on the publish time, not the due time: a deferred message's TTL
+        // starts when it is due, so messages after it may expire earlier.
         isDone |= !order.isExpired(batch.publishedMillis(), now);
       }
     }

@@ -14,17 +14,14 @@ public interface ChannelServices {
 
   StoreSettings store();
 
-  /** The plugins for cursors and timelines. */
+  /** The Akka Persistence plugins that store the channels' cursors and message traces. */
   PersistencePlugins plugins();
 
-  /** Finds dead-letter topics. */
   TopicDirectory directory();
 
   BrokerStats stats();
 
-  /** Reads stored messages. */
   CurrentEventsByPersistenceIdQuery history();
 
-  /** The archive, which stores the segments that are no longer on the disk. */
   NodeArchive archive();
 }

@@ -9,12 +9,10 @@ import io.herald.protocol.name.ChannelName;
  *
  * @param startOffset first offset of a new channel
  * @param replayedTo end of the retained messages that a new channel replays; 0 if it replays none
- * @param isNew whether the channel has just been created, so that its backlog counts as received
- *     messages
+ * @param isNew whether the channel has just been created, so its backlog adds to message_count
  * @param isVolatile whether its progress is kept only in memory
  * @param isOrdered whether its topic is ordered, which makes partition order the default
- * @param restores the partition's restores from backups; the channel skips the offset gaps that
- *     they left
+ * @param restores the gaps in the offsets that restoring from a backup has left
  */
 public record ChannelSpec(
     PartitionId partition,

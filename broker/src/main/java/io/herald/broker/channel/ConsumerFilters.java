@@ -13,16 +13,10 @@ import java.util.Map;
  * same number accept the same messages.
  */
 final class ConsumerFilters {
-  /**
-   * Highest filter number, because each filter is one bit of a long; 0 stands for consumers without
-   * a filter.
-   */
+  /** The highest filter number. Each is one bit of a long, and 0 means no filter. */
   private static final int MAX = 62;
 
-  /**
-   * Limit on the total number of instructions in the compiled regexes of all filters. At this
-   * limit, matching a message with 4 KiB of headers takes at most 65 ms.
-   */
+  /** Limits the compiled regexes of all filters, so matching 4 KiB of headers takes under 65 ms. */
   private static final int INSTRUCTIONS_MAX = 1024;
 
   private record Key(HeaderFilter filter, int sampleRate) {
@@ -107,17 +101,15 @@ final class ConsumerFilters {
     return (1L + instructions) * headers.length() + (long) WorkSlice.MESSAGE_UNITS * entries.size();
   }
 
-  /**
-   * Whether any consumer filters or samples. If so, each message must be offered to the consumers
-   * individually.
-   */
+  /** Whether any consumer has a header filter or a sample rate. */
   boolean isAnySelective() {
     return (used & ~1L) != 0;
   }
 
   /**
    * The filters that a message with these headers passes, as a bit mask for {@link
-   * ChannelLedger.Filters}. If any filter with a tag matches, only filters with a tag are included.
+   * ChannelLedger.Filters}. If the message passes a filter that requires a dispatch tag, the
+   * filters without a tag are left out.
    */
   long passed(String headers) {
     Map<String, String> parsed = Headers.parse(headers);

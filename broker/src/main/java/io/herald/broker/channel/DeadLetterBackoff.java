@@ -1,6 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.request.BrokerException;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.Collections;
@@ -14,12 +15,6 @@ import java.util.List;
 final class DeadLetterBackoff {
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
-
-  /**
-   * How long writes of dead letters may be rejected before the messages are returned to their
-   * channel for redelivery. Longer than a failover, which can also cause rejections.
-   */
-  private static final Duration REJECTED_MAX = Duration.ofSeconds(15);
 
   private int retries;
   private Duration delay = Duration.ZERO;
@@ -36,7 +31,7 @@ final class DeadLetterBackoff {
     rejectedFor = null;
   }
 
-  /** Records that no dead letter was left to retry, so that earlier rejections no longer count. */
+  /** Forgets earlier rejections, because no dead letter is left to retry. */
   void idle() {
     rejectedFor = null;
   }
@@ -52,11 +47,13 @@ final class DeadLetterBackoff {
     if (rejectedFor == null) {
       return false;
     }
-    if (rejectedFor.compareTo(REJECTED_MAX) >= 0) {
+    if (rejectedFor.compareTo(Timeouts.LEADER_WAIT) >= 0) {
       return true;
     }
     // Cap the delay, so that it does not postpone returning the messages to their channel.
-    delay = Collections.min(List.of(delay, REJECTED_MAX.minus(rejectedFor).plus(BACKOFF.min())));
+    delay =
+        Collections.min(
+            List.of(delay, Timeouts.LEADER_WAIT.minus(rejectedFor).plus(BACKOFF.min())));
     return false;
   }
 

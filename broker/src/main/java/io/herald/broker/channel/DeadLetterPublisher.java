@@ -16,6 +16,7 @@ import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -50,7 +51,6 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final int WAITING_IDS_MAX = 10_000; // may be exceeded by one request
   private static final Duration CIRCULAR_DELAY =
       Duration.ofHours(1); // redelivery delay if dead-letter topics form a cycle
-  private static final Duration PUBLISH_TIMEOUT = Duration.ofSeconds(30);
 
   private final ChannelContext context;
   private final ChannelSpec spec;
@@ -73,7 +73,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private long reservedBytes; // reserved from ClientMemory, as for other publishes
   private boolean isLowOnMemory;
 
-  /** A request that is answered once none of its messages is a pending dead letter. */
+  /** A request that is answered once the messages at these offsets have been dead-lettered. */
   private record Waiter(
       List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> rejected) {}
 
@@ -92,7 +92,6 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
         DeadLetterTopic.of(spec.partition().topic(), spec.name(), settings.deadLetterTopic());
   }
 
-  /** Stops publishing further dead letters, because the channel is stopping. */
   void stop() {
     isStopped = true;
   }
@@ -170,10 +169,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     offsets.add(offset);
   }
 
-  /**
-   * Reserves memory for dead-lettering messages of this total size. Dead letters are a third larger
-   * than the original messages.
-   */
+  /** Reserves memory for the dead letters, which are a third larger than the original messages. */
   private boolean reserve(long roundBytes) {
     if (!isLowOnMemory && roundBytes > ClientMemory.SMALL_BYTES) {
       ClientMemory memory = memory();
@@ -189,9 +185,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     return ClientMemory.ofThisProcess().of(context.spec().partition().topic());
   }
 
-  /**
-   * Releases the memory for the dead letters being published; also called when the channel stops.
-   */
+  /** Releases the memory that was reserved for the dead letters being published. */
   void release() {
     fetch.closeStream();
     memory().publishes().release(reservedBytes);
@@ -246,9 +240,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   }
 
   /**
-   * Publishes dead letters, possibly to another node. Creates the dead-letter topic if necessary,
-   * with the channel {@link DeadLetterTopic#REDRIVE}, which retains the dead letters regardless of
-   * other consumers. Dead letters from one partition stay in order.
+   * Publishes dead letters in order. First creates the dead-letter topic if necessary, and its
+   * channel {@link DeadLetterTopic#REDRIVE}, which retains them regardless of other consumers.
    */
   private CompletionStage<Published> publish(TopicName to, List<byte[]> bodies) {
     FramedMessages layout =
@@ -268,11 +261,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
                         new TopicsProtocol.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
   }
 
-  /**
-   * Turns an unknown outcome of creating the topic into a rejection, since no dead letter has been
-   * sent yet. With a shared store, even a creation that exceeds the memory budget reports an
-   * unknown outcome.
-   */
+  /** Turns an unknown outcome of creating the topic into a rejection: no dead letter was sent. */
   private static Throwable beforeStoring(Throwable failure) {
     return BrokerException.unwrap(failure) instanceof BrokerException rejection
             && rejection.reason() == Reason.OUTCOME_UNKNOWN
@@ -285,7 +274,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     return AskPattern.askWithStatus(
         context.shared().directory().topics(),
         message::apply,
-        PUBLISH_TIMEOUT,
+        Timeouts.BROKER_REQUEST,
         context.actor().getSystem().scheduler());
   }
 
@@ -306,15 +295,14 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
       context
           .log()
           .warn(
-              "{}: cannot publish dead letters to topic {}; keeping the messages in the channel and"
-                  + " retrying: {}",
+              "{}: cannot publish dead letters to topic {};"
+                  + " keeping the messages in the channel and retrying: {}",
               spec,
               to,
               failure.getMessage());
     }
     for (int n = offsets.size() - 1; n >= 0; n--) {
-      deadLetters.putBack(
-          offsets.get(n)); // putBack prepends, so the reverse loop preserves the order
+      deadLetters.putBack(offsets.get(n)); // prepends, hence the reverse order
     }
     if (backoff.failed(failure)) {
       returnToChannel(to, BrokerException.unwrap(failure).getMessage());
@@ -330,9 +318,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   }
 
   /**
-   * Returns the pending dead letters to the channel for redelivery. A message that fails again
-   * becomes a pending dead letter until the next publish attempt, so it is not redelivered in a
-   * tight loop.
+   * Returns the pending dead letters to the channel for redelivery. If such a message fails again,
+   * it waits for the next attempt to publish dead letters. This prevents a tight redelivery loop.
    */
   private void returnToChannel(TopicName to, String why) {
     if (!hasLoggedReturn) {
@@ -340,8 +327,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
       context
           .log()
           .warn(
-              "{}: topic {} keeps rejecting dead letters; redelivering their messages until it"
-                  + " accepts them: {}",
+              "{}: topic {} keeps rejecting dead letters;"
+                  + " redelivering their messages until it accepts them: {}",
               spec,
               to,
               why);

@@ -15,15 +15,12 @@ import java.util.SortedSet;
 
 /**
  * Counts deferred messages that have not been read yet, so that /stats reports them as deferred
- * instead of as depth until they are due. This state is lost on restart; the messages then count as
- * depth until they are read.
+ * instead of as depth until they are due. After a restart, they count as depth until they are read.
  *
  * <p>The first messages are tracked individually, and later ones in a limited number of spans
- * (offset ranges with a message count). While a span is partly due or partly read, its count is an
- * estimate. The estimate always leaves a nonzero depth if any message can be delivered, because
- * consumers prefer partitions that have depth.
- *
- * <p>The spans are charged to a heap budget, whose usage is checked before each addition.
+ * (offset ranges with a message count), which are charged to a heap budget. The count of a span
+ * that is partly due or partly read is an estimate. It always leaves a nonzero depth if any message
+ * can be delivered, because consumers prefer partitions that have depth.
  */
 public final class DeferredAhead {
   /** Maximum number of individually tracked messages per channel. */
@@ -45,22 +42,17 @@ public final class DeferredAhead {
   private long countedMillis;
   private long nextMillis = Long.MAX_VALUE;
 
-  /**
-   * Tracks up to {@code exactMax} messages individually (at least 1), and the rest in up to that
-   * many spans.
-   */
+  /** Tracks up to {@code exactMax} (at least 1) single messages, and as many offset ranges. */
   public DeferredAhead(int exactMax, HeapBudget budget) {
     this.exactMax = exactMax;
     this.budget = budget;
   }
 
-  /** How many messages may be tracked individually now. */
   private int limit() {
     MemoryPressure pressure = MemoryPressure.of(budget.effectiveBytes(0), budget.bytesMax());
     return pressure == MemoryPressure.NONE ? exactMax : Math.min(exactMax, EXACT_SHORT);
   }
 
-  /** The bytes that are charged to the budget. */
   long chargedBytes() {
     return chargedBytes;
   }
@@ -85,7 +77,6 @@ public final class DeferredAhead {
     }
   }
 
-  /** Adds the deferred messages of a new batch. */
   public void add(Deferrals deferrals, long nowMillis) {
     discard(0, nowMillis);
     int n = deferrals.nextWaiting(0, knownTo, nowMillis);
@@ -122,10 +113,7 @@ public final class DeferredAhead {
         OffsetRanges.EMPTY);
   }
 
-  /**
-   * Adds the deferred messages reported by the partition, up to an offset. Some may already be
-   * present.
-   */
+  /** Adds the partition's deferred messages below {@code upTo}, except those already added. */
   void add(List<DeferredSpan> known, long upTo, long nowMillis) {
     discard(0, nowMillis);
     int limit = limit();
@@ -139,8 +127,8 @@ public final class DeferredAhead {
   }
 
   /**
-   * Returns the part of a span that lies within a range, or null if that part may be empty. Its
-   * count is a lower bound.
+   * Clips a span to an offset range. The result counts only the messages that are certain to be in
+   * the range, and is null if there are none.
    */
   private static DeferredSpan surelyWithin(DeferredSpan span, long start, long end) {
     long from = Math.max(span.from(), start);
@@ -161,8 +149,8 @@ public final class DeferredAhead {
   }
 
   /**
-   * Stops counting cancelled messages; repeating it has no effect. Any offset within a span is
-   * assumed to be one of its messages, which keeps the count a lower bound.
+   * Stops counting canceled messages. Idempotent. Every canceled offset in a span's range is
+   * assumed to be a deferred message, so the count may become too low but never too high.
    */
   void exclude(SortedSet<Long> cancelled) {
     if (cancelled.isEmpty()) {
@@ -247,9 +235,7 @@ public final class DeferredAhead {
     return (long) ((span.count() - 1) * left / (span.lastDueMillis() - span.dueMillis()));
   }
 
-  /**
-   * Number of messages at or after {@code readOffset} that are not due yet. Discards earlier ones.
-   */
+  /** The number of messages from {@code readOffset} on that are not due yet. */
   long count(long readOffset, long nowMillis) {
     discard(readOffset, nowMillis);
     DeferredSpan first = spans.peekFirst();
@@ -280,9 +266,7 @@ public final class DeferredAhead {
     charge();
   }
 
-  /**
-   * The spans at or after {@code readOffset} that contain messages not yet due, sorted by offset.
-   */
+  /** The spans from {@code readOffset} on that contain messages not yet due, sorted by offset. */
   public List<DeferredSpan> spans(long readOffset, long nowMillis) {
     discard(readOffset, nowMillis);
     return spans.stream()

@@ -4,9 +4,8 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.cluster.runtime.NodeClock;
 
 /**
- * Lets a ledger correct due times that are too far in the future, but only while the clock is
- * trusted. Otherwise the clock itself may be wrong, and all deferred messages would be delivered
- * early.
+ * Caps due times that are implausibly far in the future, but only while the clock is trusted. With
+ * a clock that is behind, the cap would deliver all deferred messages early.
  */
 final class DelayLimit {
   private static final long CHECK_INTERVAL_MILLIS = 60_000;
@@ -22,8 +21,9 @@ final class DelayLimit {
   }
 
   /**
-   * Limits message delays if the clock is trusted, and lifts the limit otherwise. Call it after
-   * reading the time, because that read can make the node's clock jump and become untrusted.
+   * Limits message delays if the clock is trusted, and lifts the limit otherwise. Read the time
+   * before calling this, because reading it can detect a clock jump and mark the clock as
+   * untrusted.
    */
   void update(long nowMillis) {
     long wanted = NodeClock.isTrusted() ? shared.broker().plausibleDelayMillis() : Long.MAX_VALUE;

@@ -26,6 +26,7 @@ import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
 import io.herald.config.ChannelSettings.Unwanted;
@@ -43,21 +44,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
- * Delivers the messages of a channel: offers unread messages to the ledger and sends each to the
- * consumer that the ledger selects, in rounds of one message per consumer. Runs in its {@link
- * Channel}.
+ * Delivers the messages of a channel. The ledger selects a consumer for each message, and this
+ * class sends the message to that consumer. Runs inside the {@link Channel} actor.
  */
 final class Delivery {
-  private static final int REDELIVERIES_MAX = 256; // per round
-  private static final int RELEASED_MAX = 2048; // per round in an ordered channel
+  private static final int REDELIVERIES_MAX = 256; // messages fetched at a time
+  private static final int RELEASED_MAX = 2048; // the same limit for an ordered channel
   private static final long COUNTERS_LATE_MILLIS = 500;
-  private static final long HELD_MILLIS =
-      100; // interval between checks while delivery is suspended
 
-  /**
-   * How long to wait for a filtering consumer to reconnect before messages that match no remaining
-   * filter are treated as unwanted.
-   */
+  /** How long messages that match no filter wait for a matching consumer to reconnect. */
   private static final long RECONNECT_MILLIS = 60_000;
 
   private final ChannelContext context;
@@ -66,7 +61,7 @@ final class Delivery {
   private final ChannelLedger ledger;
   private final Restores restores;
   private final Counts stats;
-  private final Counts earlier; // counts before this actor started; its ledger starts at zero
+  private final Counts earlier; // the counts from before this actor started
   private final LatencyWindow finishDelays;
   private final LatencyWindow latency; // null unless latency is measured
   private final MessageTimes durations; // shared by all channels on the node
@@ -99,21 +94,21 @@ final class Delivery {
   private long ttlMillis; // 0 = messages never expire
   private boolean isSkipping;
   private boolean isTtlApplied;
-  private boolean isHeld;
-  private long rationedBytes; // message size while DeliveryMemory throttles; otherwise 0
+  private boolean isSuspended;
+  private long awaitedBytes; // size of the message that waits for memory; 0 if none does
   private boolean finishesUnwanted;
   private MessageBatch filtered; // the batch whose headers and keys the ledger is reading
 
   /** The batch that is being offered to the ledger. */
   private MessageBatch offered;
 
-  private long replayedTo; // end offset of the messages that are being replayed
+  private long replayedTo; // a seek rewound from here; latency stats ignore lower offsets
 
-  private int deliveredCount; // messages delivered in the current offer
+  private int deliveredCount; // messages delivered by the current call to ledger.offer()
   private long walkedOffset;
   private int walkedPosition;
 
-  // The ledger's totals as last reported to the node's statistics of discarded messages.
+  // The totals that were last reported to the node's statistics of discarded messages.
   private long reportedDead;
   private long reportedExpired;
   private long reportedUnwanted;
@@ -158,21 +153,13 @@ final class Delivery {
     this.settlements = new Settlements(partition, ledger, outboxes, new Settled());
   }
 
-  /**
-   * Adds a consumer.
-   *
-   * @param delivered counts the deliveries to all consumers with the same proximity
-   */
+  /** Adds a consumer; {@code delivered} is told the number of messages in each delivery to it. */
   void add(Subscriber consumer, LongConsumer delivered) {
     outboxes.add(consumer, delivered);
     ledger.filter(consumer.id(), filters.add(consumer));
     filtersMayHaveChanged();
   }
 
-  /**
-   * Whether a consumer can be added without exceeding the limits on the number and size of distinct
-   * filters.
-   */
   boolean hasRoomFor(Subscriber consumer) {
     return filters.hasRoomFor(consumer);
   }
@@ -196,10 +183,7 @@ final class Delivery {
     return filters.passed(headers);
   }
 
-  /**
-   * When to start finishing messages that match no consumer's filter, or Long.MAX_VALUE if that is
-   * not scheduled or has already started.
-   */
+  /** When to start finishing messages that match no filter; Long.MAX_VALUE if none is scheduled. */
   private long finishUnwantedFromMillis() {
     return finishesUnwanted && !isFinishingUnwanted && filters.isAny()
         ? filteredSinceMillis + RECONNECT_MILLIS
@@ -239,15 +223,12 @@ final class Delivery {
     return outboxes.consumers();
   }
 
-  /** The counts of the actor messages exchanged with a consumer. The consumer must exist. */
+  /** Counts the actor messages sent to and received from a consumer, which must exist. */
   MessageCounts messages(long consumer) {
     return outboxes.get(consumer).messages;
   }
 
-  /**
-   * Returns this channel's counts of the traffic with a remote consumer. The consumer's node
-   * compares them with its own to detect lost actor messages.
-   */
+  /** Counts the traffic with a remote consumer, whose node uses this to detect lost messages. */
   ChannelProtocol.Checked check(long consumer, long settlementsSent) {
     return outboxes.check(consumer, settlementsSent);
   }
@@ -267,15 +248,15 @@ final class Delivery {
   }
 
   /**
-   * Sets the offset up to which messages are readable after recovery. The backlog is added to the
-   * message count only for a new channel.
+   * Lets the channel read the log up to {@code offset} after recovery. These messages are added to
+   * the message count only if the channel is new.
    */
   void recoveredTo(long offset, boolean isNew) {
     long added = batches.makeReadable(offset, 0);
     stats.add(MESSAGES, isNew ? added : 0);
   }
 
-  /** Resumes the counters from the channel's previous leader; called after {@link #recoveredTo}. */
+  /** Restores the counters that the previous leader had. Call it after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
 
     stats.continueFrom(
@@ -296,7 +277,7 @@ final class Delivery {
     order.ttl(ttl);
   }
 
-  /** Applies the TTL and the maximum delay, unless the clock is not trusted. */
+  /** Enforces the TTL and the limit on delays. Nothing expires while the clock may be wrong. */
   private void applyTimeLimits(long now) {
     delayLimit.update(now);
     if (ttlMillis > 0 || isTtlApplied) {
@@ -314,23 +295,22 @@ final class Delivery {
     return NodeClock.isFuture(published, now) ? millis - published + startedMillis : millis;
   }
 
-  /** Suspends or resumes delivery. */
-  void hold(boolean held) {
-    isHeld = held;
+  void suspend(boolean suspends) {
+    isSuspended = suspends;
   }
 
-  /** Tells the ledger how many messages of this size the rate limits currently allow. */
+  /** Tells the ledger how many messages of this size fit the rate limits and free memory. */
   private void limitRate(long now, long messageBytes) {
-    if (isHeld) {
+    if (isSuspended) {
       ledger.allow(0);
       return;
     }
-    // While delivery memory is throttled, keep asking for room for the large message that did
-    // not fit. Otherwise, the channel would keep rereading a message it cannot deliver yet.
+    // If a large message did not fit in memory, deliver nothing until there is room for it.
+    // Otherwise, the channel would keep rereading a message that it cannot deliver yet.
     long sentBytes = envelope == null ? messageBytes : CloudEvents.estimateBytes(messageBytes);
-    long wanted = Math.max(sentBytes, rationedBytes);
+    long wanted = Math.max(sentBytes, awaitedBytes);
     int fitting = deliveryMemory.allowance(wanted);
-    rationedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
+    awaitedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
     long bytes = bytesPerSecond.left(now);
     long messages = (bytes + messageBytes - 1) / messageBytes; // rounded up
     ledger.allow((int) Math.min(Math.min(messages, fitting), messagesPerSecond.left(now)));
@@ -342,8 +322,8 @@ final class Delivery {
       return Long.MAX_VALUE;
     }
 
-    return isHeld || memory.isHolding() || rationedBytes > 0
-        ? NodeClock.millis() + HELD_MILLIS
+    return isSuspended || memory.isThrottling() || awaitedBytes > 0
+        ? NodeClock.millis() + Timeouts.DELIVERY_RETRY.toMillis()
         : Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis());
   }
 
@@ -357,9 +337,8 @@ final class Delivery {
   }
 
   /**
-   * When a channel without consumers next has work to do. Like {@link #nextWakeMillis}, but only
-   * expiry is relevant. Returns 0 if the channel must keep running, because it has state that is
-   * not in its stored cursor or because that cursor is large. Also updates the counters.
+   * When a channel without consumers must next check for expired messages. Returns 0 if the channel
+   * must not be passivated: either some of its state exists only in memory, or its cursor is large.
    */
   long nextWorkMillis() {
     oldest.expedite();
@@ -422,11 +401,7 @@ final class Delivery {
     return dropped;
   }
 
-  /**
-   * Resumes at another offset.
-   *
-   * @param readTo the channel's previous read position
-   */
+  /** Resumes after a seek; {@code readTo} is the read position before it. */
   void restart(long readTo) {
     replayedTo = Math.max(replayedTo, readTo);
 
@@ -455,7 +430,7 @@ final class Delivery {
       waiting.trim(ledger.ackFloor(), now);
     }
     filtered = null; // a batch can be large, and the next round may not start for a long time
-    offered = batches.holdsNone() ? null : offered;
+    offered = batches.isBufferEmpty() ? null : offered;
     outboxes.send();
     confirmReadyCounts();
   }
@@ -516,10 +491,7 @@ final class Delivery {
     return depth() + deferred() + ledger.inFlightCount();
   }
 
-  /**
-   * The maximum number of messages to offer to the ledger in one call. The limit is needed because
-   * the CPU time used, and the memory for CloudEvents envelopes, are checked only after each call.
-   */
+  /** How many messages to offer the ledger at once. CPU time and memory are checked in between. */
   private int messagesPerOffer(MessageBatch batch) {
     long most = (long) WorkSlice.UNITS / unitsPerMessage();
     if (envelope != null) {
@@ -533,15 +505,13 @@ final class Delivery {
     return WorkSlice.MESSAGE_UNITS + (filters.isAnySelective() ? ledger.consumerCount() : 0);
   }
 
-  /**
-   * Confirms RDY commands to the connections. Runs after dispatching, so that each confirmation
-   * follows the deliveries and includes them in its in-flight count.
-   */
+  /** Replies to RDY commands. Call it after delivering, as the replies carry in-flight counts. */
   private void confirmReadyCounts() {
     if (!outboxes.isAnyInterested()) {
       return;
     }
-    boolean moreWaits = !ledger.isPaused() && !isHeld && !isRateLimited() && isAnyDeliverable();
+    boolean moreWaits =
+        !ledger.isPaused() && !isSuspended && !isRateLimited() && isAnyDeliverable();
     outboxes.confirmReadyCounts(moreWaits, this::waitsFor);
   }
 
@@ -554,10 +524,7 @@ final class Delivery {
     return !filters.isAny() || isAnyUnchecked() || ledger.isAnyWaitingFor(consumer);
   }
 
-  /**
-   * Whether a ready consumer would get a message. Messages that are waiting for their key or cannot
-   * be read do not count.
-   */
+  /** Whether a message could be delivered now if a consumer were ready. */
   private boolean isAnyDeliverable() {
     return isAnyUnchecked()
         || ledger.readyCount() > 0
@@ -570,10 +537,7 @@ final class Delivery {
         || ledger.order().isAboutToRelease();
   }
 
-  /**
-   * Number of messages that are due and are waiting for a consumer, for their key or to be
-   * dead-lettered.
-   */
+  /** The backlog: messages that are neither finished, in flight nor deferred. */
   long depth() {
     return batches.unread() + ledger.waitingCount() + parkedDue();
   }
@@ -607,8 +571,8 @@ final class Delivery {
             capped(batch.publishedMillis(), batch, now),
             now,
             this::deliver);
-    // Do not charge the work slice if the ledger took no message. Otherwise, every new slice
-    // would be used up by repeating the same unsuccessful offer.
+    // If the ledger accepted no message, refund the CPU time that this attempt was charged.
+    // Otherwise, repeated attempts would use up the channel's CPU budget.
     work.spend(taken == 0 ? spentBefore - work.spent() : (long) taken * unitsPerMessage());
     if (deliveredCount > 0 && batch.baseOffset() >= replayedTo) {
       long published = MessageFrame.timestampNanos(batch.bytes(), batch.from());
@@ -617,7 +581,7 @@ final class Delivery {
     if (taken > 0 && ledger.order().isOn()) {
       waiting.add(batch, false);
     }
-    outboxes.holdOverfull();
+    outboxes.pauseOverfull();
     return taken;
   }
 
@@ -631,8 +595,8 @@ final class Delivery {
   }
 
   /**
-   * Starts a round of redeliveries if there are requeued messages and a consumer is ready. Without
-   * a ready consumer, the oldest messages are checked periodically, because they may have expired.
+   * Starts to redeliver requeued messages. If no consumer is ready, it periodically fetches the
+   * oldest ones anyway, to check whether they have expired.
    */
   private void redeliver(long now) {
     if (work.isOver()
@@ -723,26 +687,21 @@ final class Delivery {
     }
   }
 
-  /**
-   * Settles a message for a polling client; returns false if the client does not have the message
-   * in flight.
-   */
+  /** Settles a message for a polling client; false if it is not in flight to that client. */
   boolean settlePolled(long consumer, byte kind, long offset, long argument) {
-    Outbox holder = outboxes.get(consumer);
-    if (holder == null || !holder.consumer.isPolled()) {
+    Outbox outbox = outboxes.get(consumer);
+    if (outbox == null || !outbox.consumer.isPolled()) {
       return false;
     }
     Settlement settlement = new Settlement();
     settlement.add(kind, offset, argument);
-    return settle(holder, settlement).isEmpty();
+    return settle(outbox, settlement).isEmpty();
   }
 
-  /** See {@link Settlements#isDenied}. */
   boolean isDenied(boolean lacksPermission) {
     return settlements.isDenied(lacksPermission);
   }
 
-  /** See {@link Settlements#fail}. */
   boolean fail(FailMessages request, long offset) {
     memory.limit();
     return settlements.fail(request, offset, NodeClock.millis());
@@ -786,7 +745,7 @@ final class Delivery {
     }
   }
 
-  /** The publish time of the first message that a settlement finishes. */
+  /** The publish time of the message in the first FIN of a batch of commands. */
   private long firstFinished(Settlement settlement) {
     for (int n = 0; n < settlement.size(); n++) {
       if (settlement.kind(n) == Settlement.FINISH) {
@@ -822,10 +781,10 @@ final class Delivery {
   }
 
   private long obstacles() {
-    return Obstacle.SUSPENDED.bitIf(isHeld || ledger.isPaused())
+    return Obstacle.SUSPENDED.bitIf(isSuspended || ledger.isPaused())
         | Obstacle.UNREADABLE.bitIf(batches.isStalled() || !unreadable.isEmpty())
         | Obstacle.RATE_LIMIT.bitIf(isRateLimited())
-        | Obstacle.MEMORY.bitIf(rationedBytes > 0 || ledger.isLowOnMemory())
+        | Obstacle.MEMORY.bitIf(awaitedBytes > 0 || ledger.isLowOnMemory())
         | Obstacle.NO_CAPACITY.bitIf(ledger.capacity() == 0)
         | Obstacle.DEAD_LETTERS.bitIf(ledger.hasDeadLetters())
         | Obstacle.FILTERS.bitIf(filters.isAny());

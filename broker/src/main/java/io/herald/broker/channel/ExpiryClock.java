@@ -49,10 +49,7 @@ final class ExpiryClock {
         nowMillis + Math.max(GAP_MIN_MILLIS, Math.min(GAP_MAX_MILLIS, ttlMillis / 4));
   }
 
-  /**
-   * Schedules the next check no later than the expiry of a message whose TTL started at {@code
-   * bornMillis}.
-   */
+  /** Brings the next check forward if a message whose TTL began at this time expires before it. */
   void watch(long bornMillis, long nowMillis) {
     nextWaitingMillis =
         Math.min(nextWaitingMillis, Math.max(bornMillis + ttlMillis, nowMillis + GAP_MIN_MILLIS));

@@ -41,14 +41,13 @@ final class ForeignMessages {
     count += to - from;
   }
 
-  /** The offsets of the tracked messages, excluding those that have been discarded. */
   OffsetRanges known() {
     OffsetRanges.Builder all = new OffsetRanges.Builder(ranges.size());
     ranges.forEach(range -> all.append(range.from, range.to));
     return all.build();
   }
 
-  /** Number of messages at or after {@code readOffset}. Discards earlier ones. */
+  /** Forgets the messages before {@code readOffset}, and returns the number that remain. */
   long countFrom(long readOffset) {
     while (!ranges.isEmpty() && ranges.peekFirst().from < readOffset) {
       Range first = ranges.pollFirst();

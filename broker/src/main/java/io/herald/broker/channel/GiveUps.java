@@ -17,12 +17,12 @@ import java.util.Deque;
 import java.util.Optional;
 
 /**
- * Records the messages that a stock client has probably discarded. By default, go-nsq and pynsq
- * finish a message at its sixth attempt without calling the handler. That cannot be distinguished
- * from a success, so the message stays finished. Runs in its {@link Channel}.
+ * Records the messages that a consumer has probably discarded. By default, go-nsq and pynsq finish
+ * a message at its sixth attempt without calling the handler. That cannot be distinguished from a
+ * success, so the message stays finished. Runs in its {@link Channel}.
  */
 final class GiveUps {
-  /** The attempt at which these clients give up by default. */
+  /** The attempt at which go-nsq and pynsq discard a message by default. */
   static final int ATTEMPT = ChannelAccess.GIVE_UP_ATTEMPT;
 
   private static final int LATEST_MAX = 100;
@@ -38,11 +38,7 @@ final class GiveUps {
     this.stats = stats;
   }
 
-  /**
-   * Advice on how to turn off a client's default attempt limit; empty if the client is not known to
-   * have one. Searches the whole user agent, because applications such as nsq_to_http put their own
-   * name before the library's.
-   */
+  /** How to turn off a client library's attempt limit; empty if it is not known to have one. */
   static Optional<String> remedy(String userAgent) {
     if (userAgent.contains("go-nsq/")) {
       return Optional.of("MaxAttempts = 0 (in NSQ's tools, --consumer-opt=max_attempts,0)");
@@ -50,7 +46,7 @@ final class GiveUps {
     return userAgent.contains("pynsq/") ? Optional.of("max_tries=0") : Optional.empty();
   }
 
-  /** Records that a client with a {@link #remedy} has finished a message at {@link #ATTEMPT}. */
+  /** Records that go-nsq or pynsq has finished a message at the attempt where it gives up. */
   void add(long offset, ClientStats client) {
     stats.add(GAVE_UP, 1);
     context.discarded(Discards.Reason.GAVE_UP, 1);

@@ -13,19 +13,13 @@ import java.util.List;
 final class MessageFetch {
   private static final long[] NONE = {};
 
-  /** Bytes to read ahead from the cache, which may include the next messages to fetch. */
+  /** How many bytes of later batches to get from the cache along with a requested message. */
   private static final int AHEAD_BYTES = 64 << 10;
 
-  /**
-   * Maximum number of bytes to skip within a stream. Beyond that, it is cheaper to open a new
-   * stream, which starts at a sparse index entry and reads ahead.
-   */
+  /** If the next message is more than this many bytes ahead, it is read with a new stream. */
   private static final long SKIPPED_BYTES_MAX = 512 << 10;
 
-  /**
-   * Bytes to prefetch after a requested message, to cache later messages that are waiting for their
-   * keys.
-   */
+  /** Bytes to read past a requested message, to cache messages waiting for their ordering key. */
   private static final int PREFETCH_BYTES = 256 << 10;
 
   /** Receives the result for each requested message, through exactly one of three methods. */
@@ -36,7 +30,7 @@ final class MessageFetch {
     /** The message is missing from the log. */
     void lost(long offset);
 
-    /** The message is in one of the {@link UnreadableRanges}; the round continues without it. */
+    /** The message cannot be read at the moment; the other messages are still fetched. */
     void unreadable(long offset);
 
     default void roundEnded() {} // optional; the channel resumes delivery by itself
@@ -51,7 +45,7 @@ final class MessageFetch {
   private int next;
   private boolean isBusy;
   private boolean isWaking;
-  private long resumedAt; // WorkSlice.spent when this fetch last resumed
+  private long resumedAt; // the channel's work counter when this fetch last resumed
   private long prefetchBytes; // bytes left to prefetch after the last requested message
   private HistoryReader.Reading reading; // null = no stream is open
   private String missedIn; // the segment that lacked the next message, or null
@@ -60,7 +54,6 @@ final class MessageFetch {
     this(context, unreadable, receiver, null);
   }
 
-  /** Creates an instance that prefers this cache, and fills it with the batches that it reads. */
   MessageFetch(
       ChannelContext context,
       UnreadableRanges unreadable,
@@ -72,12 +65,11 @@ final class MessageFetch {
     this.receiver = receiver;
   }
 
-  /** Whether a round is in progress. */
   boolean isBusy() {
     return isBusy;
   }
 
-  /** Starts a round if there are messages to read. */
+  /** Starts reading the messages at these offsets, and passes each to the receiver. */
   void begin(long[] wanted) {
     if (wanted.length == 0) {
       return;
@@ -87,13 +79,12 @@ final class MessageFetch {
     next = 0;
     isBusy = true;
     resume();
-    if (!isBusy && !isWaking) { // the round ended synchronously; wake the channel anyway
+    if (!isBusy && !isWaking) { // the fetch has already finished, so wake up the channel
       isWaking = true;
       context.later(() -> isWaking = false);
     }
   }
 
-  /** Closes the stream from the store, if one is open; also called when the channel has stopped. */
   void closeStream() {
     if (reading != null) {
       reading.cancel();
@@ -107,8 +98,8 @@ final class MessageFetch {
   }
 
   /**
-   * Whether this fetch has used up a work slice since it last resumed. It gets a full slice each
-   * time, so that it makes progress regardless of the channel's other work.
+   * Whether this fetch has used up its CPU time and must let other work run. Only the work since it
+   * last resumed counts, so that it makes progress however busy the channel is.
    */
   private boolean mustYield() {
     return context.work().isOverSince(resumedAt);
@@ -122,7 +113,7 @@ final class MessageFetch {
     closeStream();
     takeCached();
     if (next < offsets.length && mustYield()) {
-      context.later(this::resume); // yield; the batch is dropped and read again later
+      context.later(this::resume); // let other work run first
     } else if (next < offsets.length) {
       int aheadBytes = next + 1 < offsets.length || isPrefetching() ? AHEAD_BYTES : 0;
       context.read(offsets[next], aheadBytes, this::onAnswer);
@@ -196,7 +187,7 @@ final class MessageFetch {
     resumedAt = context.work().spent();
     batches.forEach(this::take);
     if (next == first) {
-      missedIn = stored.persistenceId(); // lost, unless the segment has been replaced
+      missedIn = stored.persistenceId(); // this segment lacks the message
     }
     if (!batches.isEmpty()
         && !mustYield()

@@ -25,7 +25,7 @@ final class OldestMessage {
   private final ChannelLedger ledger;
   private final BatchSource batches;
   private final PublishTimes times;
-  private final Counts shown; // receives the timestamp
+  private final Counts shown; // the metrics in which Count.OLDEST is set
   private long nextMillis;
   private boolean isReading;
   private boolean isLate;
@@ -66,10 +66,7 @@ final class OldestMessage {
     }
   }
 
-  /**
-   * Makes the next {@link #update} ignore the one-second interval, because the channel may be
-   * passivated right afterward.
-   */
+  /** Makes the next {@link #update} recompute the age, even if less than a second has passed. */
   void expedite() {
     nextMillis = 0;
   }
@@ -80,7 +77,7 @@ final class OldestMessage {
     return ready.isEmpty() ? ledger.readOffset() : ready.start(0);
   }
 
-  /** When {@link #update} must next be called, even without an event. */
+  /** When {@link #update} must next be called, in epoch milliseconds. */
   long nextWakeMillis() {
     return isLate && !isReading ? nextMillis : Long.MAX_VALUE;
   }
@@ -110,7 +107,7 @@ final class OldestMessage {
             onBatch(offset, failure == null ? batch : Optional.empty());
           });
     } else if (reply instanceof ReadReply.Missing missing && missing.nextOffset() > offset) {
-      read(missing.nextOffset()); // the channel will skip what has been deleted
+      read(missing.nextOffset()); // skip deleted messages, as the channel will
     } else {
       isReading = false;
     }
@@ -130,10 +127,8 @@ final class OldestMessage {
    * messages increase by one nanosecond each.
    */
   static final class PublishTimes {
-    /** Maximum number of entries; beyond that, the oldest are evicted. */
     static final int ENTRIES_MAX = 8192;
 
-    /** Returned when a message's publish time is unknown. */
     static final long UNKNOWN = -1;
 
     private static final int ENTRIES_MIN = 8;
@@ -143,14 +138,14 @@ final class OldestMessage {
     private static final int ENTRY_BYTES = 48;
     private static final int DEFERRAL_BYTES = 16;
 
-    /** Memory limit, normally and under memory pressure. The oldest entries are evicted first. */
+    /** The normal memory limit. When it is exceeded, the oldest entries are evicted. */
     private static final int BYTES_MAX = 1 << 20;
 
     private static final int BYTES_SHORT = 1 << 10;
 
     /**
-     * The times of one batch. {@code dueMillis} replaces the individual due times if the batch has
-     * too many to retain.
+     * The publish time and due times of one batch. If the batch has too many due times to keep in
+     * memory, only the earliest is kept, in {@code dueMillis}.
      */
     private record Entry(long base, long end, long baseNanos, Deferrals deferrals, long dueMillis) {
       long heapBytes() {

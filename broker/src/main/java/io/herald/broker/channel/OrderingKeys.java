@@ -28,10 +28,7 @@ public final class OrderingKeys {
   /** The hash of a message without a key. */
   public static final long NO_KEY = 0;
 
-  /**
-   * The header that names a message's publisher. It overrides the name of the client that sent the
-   * message.
-   */
+  /** A header that overrides the name of the client that published a message. */
   static final String PUBLISHER_HEADER = Headers.PUBLISHER;
 
   /** Longer keys are truncated. At worst, two different keys are then treated as one. */
@@ -48,10 +45,7 @@ public final class OrderingKeys {
   private final OrderBy orderBy;
   private final JsonPath field; // null unless the key is in the body
 
-  /**
-   * The batch that was parsed last. The reference is weak, so that it does not keep the batch alive
-   * after the caches have released it and no memory budget covers it anymore.
-   */
+  /** The batch that was parsed last; weak, so that it can be freed once the caches drop it. */
   private WeakReference<MessageBatch> lastBatch = new WeakReference<>(null);
 
   private long lastOffset;
@@ -68,9 +62,8 @@ public final class OrderingKeys {
   }
 
   /**
-   * A 64-bit hash of a message's key, or {@link #NO_KEY}. A collision is harmless: the two keys are
-   * just delivered in sequence, as if they were one. Fastest when called with ascending offsets of
-   * one batch.
+   * A 64-bit hash of a message's key, or {@link #NO_KEY}. Keys with the same hash are ordered as if
+   * they were one key, which is harmless. Fastest when called with ascending offsets of one batch.
    */
   public long hash(MessageBatch batch, long offset) {
     return orderBy.kind() == OrderBy.Kind.PARTITION ? PARTITION_KEY : hash(text(batch, offset));
@@ -107,9 +100,8 @@ public final class OrderingKeys {
   }
 
   /**
-   * The headers for a message's dead letter, as JSON. Herald itself publishes dead letters and
-   * redriven messages, so a channel that is ordered by publisher adds a header to preserve the
-   * original publisher as the ordering key.
+   * The headers for a message's dead letter, as JSON. If the channel is ordered by publisher, a
+   * header is added that names the original publisher, so that a redrive keeps the ordering key.
    */
   String headersToKeep(MessageBatch batch, long offset) {
     String json = batch.metadata().headers().of(offset);

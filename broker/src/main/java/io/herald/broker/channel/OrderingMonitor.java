@@ -35,13 +35,11 @@ final class OrderingMonitor {
           + " List the keys with \"herald channel keys {} {}\"";
 
   private static final String BLOCKED =
-      "{}: message {}{} has failed, and blocks the messages behind it. List the"
-          + " blocked keys with \"herald channel keys {} {}\", and retry or skip their messages"
-          + " with \"herald channel unblock\"";
+      "{}: message {}{} has failed, and blocks the messages behind it."
+          + " List the blocked keys with \"herald channel keys {} {}\","
+          + " and retry or skip their messages with \"herald channel unblock\"";
 
-  /**
-   * Limits log lines for the whole node, in addition to the limit for each channel and partition.
-   */
+  /** Limits log lines for the whole node, in addition to the limit for each channel. */
   private static final LogLimit NODE_LIMIT = new LogLimit(10, QUIET);
 
   private final ChannelContext context;
@@ -91,10 +89,7 @@ final class OrderingMonitor {
     return own.allows(now) && NODE_LIMIT.allows(now);
   }
 
-  /**
-   * Logs a warning that names a message's key. Reads the message first, because the ledger has only
-   * the key's hash.
-   */
+  /** Reads a message to find its key, of which only the hash is in memory, and logs a warning. */
   private void warn(long offset, String format) {
     context.read(
         offset,

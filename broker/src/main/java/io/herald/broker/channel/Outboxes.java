@@ -28,8 +28,8 @@ import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 
 /**
- * The consumers of a channel in one partition, and everything that is sent to them: the messages of
- * the current round, and the replies to their ready counts.
+ * Tracks the consumers of a channel in one partition, and sends them their messages and the replies
+ * to their RDY commands.
  */
 final class Outboxes {
   private final int partition;
@@ -41,7 +41,7 @@ final class Outboxes {
   /** Consumers whose RDY command is confirmed at the end of this round. */
   private final List<Outbox> asking = new ArrayList<>();
 
-  /** Consumers to notify when messages start to wait for a ready consumer. */
+  /** Consumers that were told that no messages are waiting. They are notified when that changes. */
   private final Set<Outbox> listening = new LinkedHashSet<>();
 
   Outboxes(int partition, ChannelLedger ledger, DeliveryMemory memory) {
@@ -50,7 +50,6 @@ final class Outboxes {
     this.ledger = ledger;
   }
 
-  /** See {@link Delivery#add}. */
   void add(Subscriber consumer, LongConsumer delivered) {
     Outbox replaced =
         outboxes.put(consumer.id(), new Outbox(consumer, partition, delivered, memory));
@@ -71,7 +70,6 @@ final class Outboxes {
     return gone.consumer;
   }
 
-  /** A consumer's outbox, or null. */
   Outbox get(long consumer) {
     return outboxes.get(consumer);
   }
@@ -80,7 +78,6 @@ final class Outboxes {
     return outboxes.values().stream().map(outbox -> outbox.consumer).toList();
   }
 
-  /** See {@link Delivery#check}. */
   ChannelProtocol.Checked check(long consumer, long settlementsSent) {
     Outbox outbox = outboxes.get(consumer);
     return outbox == null
@@ -89,7 +86,6 @@ final class Outboxes {
             outbox.messages.sent(), outbox.messages.received() == settlementsSent);
   }
 
-  /** Sends a final message to all consumers. */
   void end(ConnectionMessage last) {
     for (Outbox outbox : outboxes.values()) {
       outbox.connection.tell(last);
@@ -97,23 +93,23 @@ final class Outboxes {
     }
   }
 
-  /** Adds frames to the current round, with their headers in the consumer's format. */
+  /** Queues frames for the next {@link #send}, with their headers in the consumer's format. */
   void queue(long consumer, FrameSlice slice, long firstOffset, Headers headers) {
     Outbox outbox = outboxes.get(consumer);
     outbox.add(slice.withHeaders(firstOffset, headers, outbox.headers));
     toSend.add(outbox);
   }
 
-  void holdOverfull() {
+  void pauseOverfull() {
     for (Outbox outbox : toSend) {
       if (outbox.isOverfull()) {
-        ledger.hold(outbox.id, true);
+        ledger.outputFull(outbox.id, true);
       }
     }
   }
 
   void send() {
-    holdOverfull();
+    pauseOverfull();
     for (Outbox outbox : toSend) {
       outbox.send();
       publish(outbox);
@@ -130,14 +126,11 @@ final class Outboxes {
     outboxes.values().forEach(this::publish);
   }
 
-  /**
-   * Records that a settlement (a batch of FIN, REQ, TOUCH and RDY commands) has arrived, and
-   * resumes delivery to the consumer if enough queued bytes have been written to its socket.
-   */
+  /** Records a batch of commands from a consumer. Resumes delivery if its socket has drained. */
   void settled(Outbox outbox, long writtenBytes) {
     outbox.messages.onReceived();
     outbox.written(writtenBytes);
-    ledger.hold(outbox.id, outbox.isOverfull());
+    ledger.outputFull(outbox.id, outbox.isOverfull());
   }
 
   /** Queues this consumer for a reply from the next {@link #confirmReadyCounts}. */
@@ -151,8 +144,8 @@ final class Outboxes {
   }
 
   /**
-   * Confirms RDY commands. If messages are now waiting, also notifies the consumers that were last
-   * told that none were.
+   * Replies to RDY commands. Each reply says whether messages are waiting. A consumer that was told
+   * "no" earlier is notified if messages are waiting now.
    *
    * @param moreWaits whether any message is waiting for a ready consumer
    * @param waitsFor whether a waiting message may be for the consumer with this ID
@@ -176,10 +169,7 @@ final class Outboxes {
     }
   }
 
-  /**
-   * Collects the messages for one consumer in the current round, and tracks the bytes not yet
-   * written to its socket.
-   */
+  /** Collects the messages for one consumer, and tracks the bytes not yet written to its socket. */
   static final class Outbox {
     /** Maximum size of one {@link Deliver} to another node, unless it is a single message. */
     private static final int REMOTE_BYTES_MAX = 256 << 10;
@@ -200,7 +190,7 @@ final class Outboxes {
     private List<FrameSlice> slices = new ArrayList<>();
     private long unwrittenBytes;
     private long countedBytes; // bytes currently charged to DeliveryMemory
-    private boolean held;
+    private boolean isPaused;
     boolean mayGiveUp; // the client may discard messages after five attempts; see GiveUps
     final MessageCounts messages;
 
@@ -274,14 +264,11 @@ final class Outboxes {
       written(unwrittenBytes);
     }
 
-    /**
-     * Whether too many bytes are queued for the consumer's socket. Delivery resumes at half the
-     * limit.
-     */
+    /** Whether too many bytes are queued for the socket. Delivery resumes at half the limit. */
     private boolean isOverfull() {
       long most = unwrittenBytesMax();
-      held = unwrittenBytes > (held ? most / 2 : most);
-      return held;
+      isPaused = unwrittenBytes > (isPaused ? most / 2 : most);
+      return isPaused;
     }
 
     private long unwrittenBytesMax() {

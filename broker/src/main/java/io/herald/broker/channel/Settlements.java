@@ -22,10 +22,7 @@ import java.util.List;
  */
 final class Settlements {
 
-  /**
-   * Requeue delay for a message that its consumer asks to dead-letter without permission. Without a
-   * delay, the message would be redelivered and fail again immediately.
-   */
+  /** The requeue delay for a message that a consumer tries to dead-letter without permission. */
   private static final long DENIED_DELAY_MILLIS = 60_000;
 
   private static final int NO_LIMIT = Integer.MAX_VALUE;
@@ -64,10 +61,7 @@ final class Settlements {
             : ChannelSettings.FAILURES_MAX;
   }
 
-  /**
-   * Whether dead-lettering is denied to a client: the client lacks the permission, and the channel
-   * has no dead-letter settings.
-   */
+  /** Whether to deny dead-lettering. A channel with dead-letter settings requires no permission. */
   boolean isDenied(boolean lacksPermission) {
     return lacksPermission && !hasDeadLetterSettings;
   }
@@ -78,7 +72,7 @@ final class Settlements {
    */
   boolean fail(FailMessages request, long offset, long now) {
     ledger.respondingAt(now);
-    boolean isOnTcp = request.holder() == FailMessages.TCP_CONSUMER;
+    boolean isOnTcp = request.consumer() == FailMessages.TCP_CONSUMER;
     MessageState seen = ledger.view().at(offset);
     if (request.isDead()
         && (seen.place() == Place.DEAD_LETTERING
@@ -89,10 +83,10 @@ final class Settlements {
       }
       return true;
     }
-    Outbox outbox = outboxes.get(isOnTcp ? seen.consumer() : request.holder());
+    Outbox outbox = outboxes.get(isOnTcp ? seen.consumer() : request.consumer());
     if (outbox == null
         || outbox.consumer.isPolled() == isOnTcp
-        || !ledger.holds(outbox.id, offset)) {
+        || !ledger.isInFlight(outbox.id, offset)) {
       return false;
     }
     boolean isDenied = isDenied(request.isDeadLetterDenied());
@@ -166,8 +160,8 @@ final class Settlements {
   private void onRequeue(
       Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
     long consumer = outbox.id;
-    // Stop suspecting this client of discarding messages if it requeues one at or after the
-    // attempt at which it would give up by default.
+    // By default, go-nsq and pynsq discard a message at its sixth attempt. A client that
+    // requeues at that attempt or later does not, so stop reporting it for discards.
     outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
     boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
     if (requeue(consumer, offset, delay, why, isDenied, now)) {
@@ -175,7 +169,7 @@ final class Settlements {
       if (isDenied && delay == Settlement.NEVER) {
         failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
       }
-    } else if (ledger.holds(consumer, offset)) {
+    } else if (ledger.isInFlight(consumer, offset)) {
       listener.rejectedDelay();
       failures.add(Failure.tooManyDeferred(MessageId.of(partition, offset)));
     } else {
@@ -189,11 +183,12 @@ final class Settlements {
       long millis = delay == Settlement.NEVER ? DENIED_DELAY_MILLIS : delay;
       return ledger.requeue(consumer, offset, millis, NO_LIMIT, why, now);
     }
-    int attemptsMax = delay == Settlement.NEVER ? 1 : why.isEmpty() ? NO_LIMIT : failuresMax;
+    int limit = why.isEmpty() ? NO_LIMIT : failuresMax;
+    int attemptsMax = delay == Settlement.NEVER ? 1 : limit;
     return ledger.requeue(consumer, offset, Math.max(0, delay), attemptsMax, why, now);
   }
 
-  /** Adds the error for a command, unless its message was dead-lettered over HTTP. */
+  /** Adds a "not in flight" error, unless the consumer dead-lettered the message over HTTP. */
   private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
     ledger.respondedLate(consumer);
     if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {

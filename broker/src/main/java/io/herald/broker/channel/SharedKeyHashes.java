@@ -11,10 +11,7 @@ import io.herald.protocol.message.MessageBatch;
 final class SharedKeyHashes {
   private static final int ENTRIES = 1 << 14;
 
-  /**
-   * A cache of recent hashes, as (tag, hash) pairs: 256 KiB per event loop, however many channels
-   * there are.
-   */
+  /** A cache of recent hashes, as (message identifier, hash) pairs. Uses 256 KiB per event loop. */
   private static final ThreadLocal<long[]> RECENT =
       ThreadLocal.withInitial(() -> new long[2 * ENTRIES]);
 
@@ -23,10 +20,7 @@ final class SharedKeyHashes {
   private final long source;
 
   /**
-   * Creates the hashes of one channel.
-   *
-   * @param partition identifies one run of the partition's actor, because a re-created topic can
-   *     reuse the offsets
+   * {@code partition} must change whenever the partition restarts, because offsets may be reused.
    */
   SharedKeyHashes(String partition, OrderBy by, WorkSlice work) {
     this.keys = OrderingKeys.of(by);
@@ -34,7 +28,6 @@ final class SharedKeyHashes {
     this.source = OrderingKeys.hash(partition + " " + by);
   }
 
-  /** See {@link OrderingKeys#hash(MessageBatch, long)}. */
   long of(MessageBatch batch, long offset) {
     long[] recent = RECENT.get();
     long tag = source + offset;

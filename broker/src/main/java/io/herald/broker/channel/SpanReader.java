@@ -25,7 +25,7 @@ final class SpanReader {
     this.parked = parked;
   }
 
-  /** Starts reading a span if its first message is almost due. */
+  /** Starts reading the next range of deferred messages if its first message is almost due. */
   void readIfDue(long nowMillis) {
     Scan scan = parked.beginScan(nowMillis);
     if (scan != null) {
@@ -103,9 +103,8 @@ final class SpanReader {
   }
 
   /**
-   * Continues a scan only if the segment that was just read is still the current one for its
-   * offsets. A segment that was replaced during the read may have been deleted, so the messages
-   * missing from the read must not be reported as lost.
+   * Continues a scan, or abandons it if the segment was replaced during the read. The read may then
+   * have skipped messages that still exist, which must not be reported as lost.
    */
   private void onChecked(Scan scan, ReadReply.Stored read, long from, ReadReply now) {
     if (now instanceof ReadReply.Stored stored

@@ -47,7 +47,7 @@ final class TimelineRecorder implements MessageObserver {
 
   private static final int ENTRIES_PER_EVENT_MAX = 5_000;
 
-  /** Hashes offsets, so that the traced messages are spread evenly. */
+  /** A multiplier that hashes offsets, so that the traced messages are spread evenly. */
   private static final long MIX = 0x9E37_79B9_7F4A_7C15L;
 
   private final ChannelContext context;
@@ -80,10 +80,7 @@ final class TimelineRecorder implements MessageObserver {
     }
   }
 
-  /**
-   * Starts the actor that stores the entries, unless memory for tracing is low. Returns whether
-   * that actor is running.
-   */
+  /** Starts the actor that stores the entries, unless memory is low. Returns whether it runs. */
   private boolean startKeeper() {
     if (kept != null || entriesMax() < ENTRIES_MAX) {
       return kept != null;
@@ -134,10 +131,7 @@ final class TimelineRecorder implements MessageObserver {
     return clientId.substring(0, Math.min(clientId.length(), CLIENT_ID_LENGTH_MAX));
   }
 
-  /**
-   * The maximum number of trace entries at the current memory pressure. It drops sharply once half
-   * of the channels' budget is in use, because delivery needs that memory more than tracing does.
-   */
+  /** The entry limit. It drops sharply under memory pressure, because delivery matters more. */
   private int entriesMax() {
     return switch (MemoryPressure.of(budget.effectiveBytes(0), budget.bytesMax())) {
       case NONE -> ENTRIES_MAX;
@@ -164,7 +158,6 @@ final class TimelineRecorder implements MessageObserver {
     return oneIn == 1 || Long.remainderUnsigned((offset * MIX) >>> Integer.SIZE, oneIn) == 0;
   }
 
-  /** Schedules a flush if there are new entries and none is scheduled. */
   private void scheduleFlush() {
     if (!isFlushScheduled && !pending.isEmpty() && !kept.isWriting()) {
       isFlushScheduled = true;
@@ -194,10 +187,7 @@ final class TimelineRecorder implements MessageObserver {
     scheduleFlush();
   }
 
-  /**
-   * Stores all entries now, and then runs {@code then}. Does not wait if the store is failing,
-   * because tracing must not delay a shutdown or a move.
-   */
+  /** Stores all entries, then runs {@code then}. Does not wait for a store that is failing. */
   void drain(Runnable then) {
     drainers.add(then);
     continueDraining();
@@ -237,9 +227,7 @@ final class TimelineRecorder implements MessageObserver {
         });
   }
 
-  /**
-   * Reads the timeline of a message, oldest entry first. Empty if the store fails or memory is low.
-   */
+  /** Reads a message's timeline, oldest entry first. Empty if the store fails or memory is low. */
   void timeline(long offset, Consumer<List<TimelineEntry>> then) {
     if (!startKeeper()) {
       then.accept(List.of());
@@ -250,10 +238,7 @@ final class TimelineRecorder implements MessageObserver {
     }
   }
 
-  /**
-   * Returns the entries of a message that are stored, being written or pending, without the
-   * duplicates that a failed write can cause.
-   */
+  /** A message's stored and unstored entries, without the duplicates left by a failed write. */
   private List<TimelineEntry> entries(long offset) {
     Stream<TimelineEntry> unstored =
         Stream.concat(kept.pending().flatMap(event -> event.entries().stream()), pending.stream());

@@ -23,10 +23,7 @@ import java.util.function.Consumer;
  * when a range becomes readable. Runs in its {@link Channel}.
  */
 final class UnreadableRanges {
-  /**
-   * The minimum timeout for an archive read, during which other messages wait. The timeout grows if
-   * the archive is consistently slow.
-   */
+  /** The initial timeout for an archive read. It is raised if the archive is consistently slow. */
   static final Duration TIMEOUT_MIN = Duration.ofSeconds(1);
 
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
@@ -44,10 +41,7 @@ final class UnreadableRanges {
     this.ledger = ledger;
   }
 
-  /**
-   * The end of the unreadable range that contains an offset, or the offset itself if a read is
-   * worth trying.
-   */
+  /** The end of the unreadable range that contains the offset, or else the offset itself. */
   long endOf(ReadReply.Stored segment, long offset) {
     if (isArchiveDown && segment.isEvicted() && endOf(offset) == offset) {
       add(offset, segment.endOffset());
@@ -109,10 +103,7 @@ final class UnreadableRanges {
     add(offset, cause.isPresent() ? segment.endOffset() : nextIndexed(segment, offset));
   }
 
-  /**
-   * The offset of the segment's first index entry after {@code offset}. Reading can resume there,
-   * past a damaged record.
-   */
+  /** The offset of the next index entry, where reading can resume past a damaged record. */
   private static long nextIndexed(ReadReply.Stored stored, long offset) {
     Segment segment = stored.current().get();
     OffsetIndex index = segment == null ? OffsetIndex.EMPTY : segment.index();

@@ -11,10 +11,10 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Caches the batches of messages that are waiting for their key, so that a released message rarely
- * needs a read. The cache is charged to {@link HeapBudget#READ_AHEAD}. Apart from its topic's
- * guaranteed minimum, it never fills that budget, because other channels would then have to drop
- * their unread batches. Runs in its {@link Channel}.
+ * Caches the batches of messages that wait for an earlier message with the same key, so that
+ * delivering them rarely needs a disk read. The cache is charged to {@link HeapBudget#READ_AHEAD}.
+ * It leaves part of that budget free, so that other channels need not drop their unread batches,
+ * but it may always use its topic's guaranteed minimum. Runs in its {@link Channel}.
  */
 final class WaitingBatches {
 

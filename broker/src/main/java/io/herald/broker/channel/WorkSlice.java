@@ -34,10 +34,9 @@ final class WorkSlice {
   }
 
   /**
-   * Whether the channel must now send itself an actor message that calls {@link #renew} to start a
-   * new work slice. Renewing through the mailbox makes a busy channel first handle its queued actor
-   * messages, which pin batches in memory. The renewal is requested early in the slice, so that a
-   * channel that keeps up always has most of a slice left.
+   * Whether the channel must now send itself a message that calls {@link #renew}. That message
+   * queues behind the others in the mailbox, so a busy channel first handles those and frees their
+   * batches. It is sent early, so that a channel with a short mailbox never runs out of work units.
    */
   boolean requestRenewal() {
     boolean isDue = !isRenewing && spent - beganAt >= UNITS / 8;

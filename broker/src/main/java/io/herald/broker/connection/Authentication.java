@@ -16,8 +16,8 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.AuthSettings;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
+import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.command.ClientCommand.Sub;
-import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.frame.FrameEncoder;
@@ -55,7 +55,7 @@ final class Authentication {
   private byte[] secret = {}; // empty before AUTH
   private Optional<X500Principal> subject = Optional.empty();
   private Caller caller; // null until the client is known
-  private boolean isListed; // whether the caller is from the file, and so has no TTL
+  private boolean isListed; // true if the callers file lists the client; no TTL applies
   private long expiresNanos;
 
   /** The client's SUB command once it has been authorized, or null. */
@@ -65,7 +65,7 @@ final class Authentication {
   private CompletableFuture<AuthGrant> pendingQuery;
 
   /** The command waiting for a new grant, or null if AUTH itself is waiting. */
-  private ClientCommand held;
+  private ClientCommand waitingCommand;
 
   Authentication(
       Authenticator authenticator,
@@ -81,12 +81,11 @@ final class Authentication {
     this.remoteIp = remoteIp;
   }
 
-  /** Whether an auth query is pending. */
   boolean isWaiting() {
     return pendingQuery != null;
   }
 
-  /** The caller; null before any command has been admitted. */
+  /** The authenticated client; null until it is known. */
   Caller caller() {
     return caller;
   }
@@ -159,7 +158,7 @@ final class Authentication {
   boolean admits(ClientCommand.Publish publish) throws ProtocolException {
     requireAuth(publish.word());
     if (isExpired()) {
-      hold(publish.copied());
+      awaitGrant(publish.copied());
       return false;
     }
     requirePublish(publish.word(), publish.topic());
@@ -170,7 +169,7 @@ final class Authentication {
   boolean admits(Unfinished publish) throws ProtocolException {
     requireAuth(publish.command());
     if (isExpired() && !allowsPublish(publish.topic())) {
-      hold(new ClientCommand.Nop()); // a placeholder; the partial publish stays in the decoder
+      awaitGrant(new ClientCommand.Nop()); // a placeholder; the publish stays in the decoder
       return false;
     }
     requirePublish(publish.command(), publish.topic());
@@ -181,7 +180,7 @@ final class Authentication {
   boolean admits(Sub wanted) throws ProtocolException {
     requireAuth("SUB");
     if (isExpired()) {
-      hold(wanted);
+      awaitGrant(wanted);
       return false;
     }
     requireConsume(wanted);
@@ -247,8 +246,8 @@ final class Authentication {
     topics.add(topic);
   }
 
-  private void hold(ClientCommand command) throws ProtocolException {
-    held = command;
+  private void awaitGrant(ClientCommand command) throws ProtocolException {
+    waitingCommand = command;
     ask();
   }
 
@@ -266,22 +265,21 @@ final class Authentication {
   }
 
   /**
-   * Handles the result of the auth query. The reason for a failure is not disclosed to the client.
+   * Handles the result of the auth query, without disclosing the reason for a failure.
    *
-   * @return the command that was waiting for the grant, or null if the query was for AUTH itself,
-   *     whose reply is now queued
+   * @return the command that was waiting for the grant; null for AUTH, whose reply is now queued
    */
   ClientCommand answered(Optional<AuthGrant> given) throws ProtocolException {
     pendingQuery = null;
     AuthGrant answer =
         given.orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
-    if (!findListed()) { // the file may have been reloaded during the query
+    if (!findListed()) { // a reload of the callers file may have added this client
       identify(answer.caller(), answer.identityUrl());
     }
     expiresNanos = NodeClock.monotonicNanos() + answer.ttl().toNanos();
-    if (held != null) {
-      ClientCommand command = held;
-      held = null;
+    if (waitingCommand != null) {
+      ClientCommand command = waitingCommand;
+      waitingCommand = null;
       return command;
     }
     if (caller.permissions().isEmpty()) {
@@ -301,7 +299,6 @@ final class Authentication {
     outbound.reply(FrameEncoder.response(reply.toString()));
   }
 
-  /** Cancels the pending query when the connection closes. */
   void ended() {
     if (pendingQuery != null) {
       pendingQuery.cancel(false);

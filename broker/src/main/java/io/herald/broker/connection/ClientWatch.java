@@ -16,32 +16,30 @@ public final class ClientWatch {
 
   private static final int GRACE_TICKS = 10;
 
-  /**
-   * How long a request waits before its client is checked. Ordinary requests complete within this
-   * time, even if the client has already closed the connection.
-   */
+  /** A request must wait this long before the node checks whether its client is still connected. */
   public static final Duration GRACE = TICK.multipliedBy(GRACE_TICKS);
 
   private static final long TOPIC_TICKS = Cancellation.TOPIC_GRACE.dividedBy(TICK);
   private static final int READ_AHEAD_BYTES = 64 << 10;
 
-  /** What a connection has seen of its input. */
+  /** Whether the client's input has ended, as far as the connection can tell. */
   public enum Input {
-    /** The socket is being read, so its end would be noticed. */
+    /** The socket is being read, so a disconnect would be noticed. */
     OPEN,
-    /** The read-ahead buffer is full. */
+    /** The socket is not being read, because the read-ahead buffer is full. */
     UNREAD,
     /** The client has closed or half-closed the connection. */
     ENDED;
 
-    /**
-     * The input state of a connection that has buffered this many bytes after its waiting request.
-     */
+    /** The input state; {@code bufferedBytes} is the input that follows the waiting request. */
     public static Input of(boolean isEnded, long bufferedBytes, ClientMemory memory) {
+      if (isEnded) {
+        return ENDED;
+      }
       boolean hasRoom =
           bufferedBytes == 0
               || (bufferedBytes < READ_AHEAD_BYTES && memory.bytes() < memory.bytesMax() / 4);
-      return isEnded ? ENDED : hasRoom ? OPEN : UNREAD;
+      return hasRoom ? OPEN : UNREAD;
     }
   }
 
@@ -49,9 +47,7 @@ public final class ClientWatch {
   private int topicTicks;
   private int endedTicks;
 
-  /**
-   * Resets the waiting time, because the request no longer waits or the client was sent a reply.
-   */
+  /** Restarts the waiting time, because the request no longer waits or a reply was sent. */
   public void reset() {
     ticks = 0;
     topicTicks = 0;

@@ -12,7 +12,7 @@ import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.config.BrokerSettings;
 import io.herald.protocol.command.ClientCommand;
-import io.herald.protocol.command.CommandDecoder;
+import io.herald.protocol.command.CommandLimits;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -53,8 +53,8 @@ public record ConnectionContext(
 
   private static final int LINE_BYTES_MAX = 16 << 10; // as in nsqd
 
-  CommandDecoder.Limits limits() {
-    return new CommandDecoder.Limits(
+  CommandLimits limits() {
+    return new CommandLimits(
         LINE_BYTES_MAX,
         settings.maxMsgSize(),
         settings.maxBodySize(),
@@ -63,9 +63,7 @@ public record ConnectionContext(
         settings.maxDeferTimeout().toMillis());
   }
 
-  /**
-   * Records that a client's command was rejected, or its connection closed. The topic may be empty.
-   */
+  /** Records that a client's command was rejected or its connection closed; the topic may be "". */
   void rejected(ClientStats client, Reason reason, String topic, String why) {
     String agent = client.identity().userAgent();
     String sender = client.remoteAddress() + (agent.isEmpty() ? "" : " (" + agent + ")");

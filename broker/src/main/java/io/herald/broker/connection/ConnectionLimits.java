@@ -22,12 +22,9 @@ public final class ConnectionLimits {
   private final Map<InetAddress, Integer> openByAddress = new ConcurrentHashMap<>();
 
   /**
-   * Starts with no connections.
+   * Creates the limits; 0 means no limit.
    *
-   * @param connectionsMax in total; 0 = no limit
-   * @param perAddressMax 0 = no limit
-   * @param makesRoom called at the total limit; returns true if it closed a connection to free a
-   *     slot
+   * @param makesRoom called at the total limit; returns true if it closed another connection
    */
   public ConnectionLimits(
       Port port,
@@ -43,10 +40,8 @@ public final class ConnectionLimits {
   }
 
   /**
-   * Admits a connection unless a limit has been reached. An admitted connection must call {@link
-   * #leave} when it closes.
-   *
-   * @return the reason for rejecting the connection, or empty if it was admitted
+   * Admits a connection, which must call {@link #leave} when it closes, or returns the limit that
+   * rejects it.
    */
   public Optional<Reason> enter(InetAddress address) {
     if (openByAddress.merge(address, 1, Integer::sum) > perAddressMax && perAddressMax > 0) {
@@ -63,7 +58,6 @@ public final class ConnectionLimits {
     return Optional.empty();
   }
 
-  /** Called when an admitted connection closes. */
   public void leave(InetAddress address) {
     open.decrementAndGet();
     forget(address);

@@ -22,10 +22,7 @@ final class ConnectionMemory {
   static final int SNAPPY_BYTES = 96 << 10;
   static final int DEFLATE_BYTES = 256 << 10;
 
-  /**
-   * Memory per character of a client's identity, including the copies made to render {@code
-   * /stats}.
-   */
+  /** Memory per character of a client's identity, including the copies made for /stats. */
   static final int CHARACTER_BYTES = 16;
 
   /** Memory per topic publish counter, including the copies made to render {@code /stats}. */
@@ -56,10 +53,7 @@ final class ConnectionMemory {
     this.budget = budget;
   }
 
-  /**
-   * Moves the connection's entire charge to a topic, and rejects the command if the topic's budget
-   * is exceeded.
-   */
+  /** Charges the connection to a topic, and rejects the command if that exceeds the budget. */
   synchronized void assign(TopicName topic, ErrorCode code, String command)
       throws ProtocolException {
     chargeTo(budget.of(topic));
@@ -78,8 +72,8 @@ final class ConnectionMemory {
   }
 
   /**
-   * Reserves the given number of bytes for a part until {@link #release}. Returns false if the
-   * budget is exhausted, or after the release.
+   * Grows a part's reservation to this size. Returns false if the budget is full, or if this
+   * connection's memory has already been released.
    */
   synchronized boolean tryGrow(Part part, long bytes) {
     long more = bytes - taken.getOrDefault(part, 0L);

@@ -49,12 +49,12 @@ import io.herald.protocol.command.ClientCommand.Fin;
 import io.herald.protocol.command.ClientCommand.Identify;
 import io.herald.protocol.command.ClientCommand.InvalidReq;
 import io.herald.protocol.command.ClientCommand.Nop;
+import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.command.ClientCommand.Rdy;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.command.ClientCommand.Touch;
 import io.herald.protocol.command.CommandDecoder;
-import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.command.SessionPhase;
 import io.herald.protocol.error.ErrorCode;
@@ -90,16 +90,10 @@ final class ConnectionSession {
   /** Reading from the socket pauses when unsent replies exceed this size. */
   private static final int REPLY_BYTES_MAX = 64 << 10;
 
-  /**
-   * Once client memory is at least half full, command processing pauses if {@link #backlogBytes}
-   * exceeds this limit.
-   */
+  /** Input pauses if pending commands use more than this and the client budget is half used. */
   private static final int SHORT_BACKLOG_BYTES_MAX = 4 << 10;
 
-  /**
-   * Number of topics whose {@code pub_counts} statistics are covered by a connection's fixed memory
-   * charge. With more topics, the counters are charged separately.
-   */
+  /** The {@code pub_counts} statistics are charged as extra memory only beyond this many topics. */
   private static final int PUBLISH_COUNTS_FREE = 8;
 
   private final ConnectionContext context;
@@ -123,7 +117,7 @@ final class ConnectionSession {
   private SessionPhase phase = SessionPhase.CONNECTED;
 
   private Subscription subscription; // null before SUB
-  private long partitionBytes; // memory per consumed partition, with a copy of the filter
+  private long partitionBytes; // heap charged per consumed partition, including its filter
   private PublishReservation reservation; // null unless a publish is partially received
 
   /** Number of bytes received so far of the four-byte magic that identifies the protocol. */
@@ -131,17 +125,17 @@ final class ConnectionSession {
 
   private boolean isOtherProtocol;
 
-  private boolean isPaused; // buffered commands wait until fewer commands are unanswered
+  private boolean isPaused; // too many commands await a reply, so no more are executed
   private boolean awaitsSubscribed; // waiting for the first reply to SUB
-  private ClientCommand administered; // the running topic or channel change, or null
+  private ClientCommand administered; // the Youzan command being executed, or null
   private boolean isDisconnected; // disconnected by its channel, which no longer replies
   private boolean isInterrupted; // ended by a shutdown or an admin, not by the client's fault
   private boolean hasReceivedCommand; // only complete commands count
 
-  /** Whether a command was completed since {@link #reservation} was last updated. */
+  /** Whether a command has been completed since memory was last reserved for a partial publish. */
   private boolean isReservationStale;
 
-  /** Whether an IDENTIFY was executed since {@link #heartbeats} was last called. */
+  /** Whether an IDENTIFY may have changed the heartbeat interval since the timer was set. */
   private boolean isHeartbeatStale;
 
   private Closing closing = Closing.NOT_YET;
@@ -151,7 +145,6 @@ final class ConnectionSession {
 
   private boolean isUpgraded;
 
-  /** How the connection will end. */
   private enum Closing {
     NOT_YET,
     /** No more commands are executed, but the client still receives its pending replies. */
@@ -163,8 +156,8 @@ final class ConnectionSession {
    * Starts a session.
    *
    * @param watch must call {@link #terminated} when a watched actor stops
-   * @param heartbeats receives the heartbeat interval in milliseconds, now and after each chunk
-   *     with an IDENTIFY; 0 = no heartbeats
+   * @param heartbeats receives the heartbeat interval in milliseconds, at the start and again after
+   *     IDENTIFY; 0 = no heartbeats
    */
   ConnectionSession(
       ConnectionContext context,
@@ -196,10 +189,7 @@ final class ConnectionSession {
     return outbound;
   }
 
-  /**
-   * The topic that the client consumes or, if there is none, the first topic that it published to;
-   * null if it has done neither.
-   */
+  /** The topic that the client consumes, or else the first it published to; null if neither. */
   TopicName chargedTopic() {
     return chargedTopic;
   }
@@ -224,8 +214,8 @@ final class ConnectionSession {
         && outbound.replyBytes() <= REPLY_BYTES_MAX;
   }
 
-  /** The memory used by this client, excluding messages and a large publish. */
-  long heldBytes() {
+  /** The heap used by this client's buffered input, pending commands and unsent replies. */
+  long heapBytes() {
     return unreservedBytes() + backlogBytes();
   }
 
@@ -250,7 +240,7 @@ final class ConnectionSession {
     }
   }
 
-  /** The part of {@link #heldBytes} that is not limited by backpressure. */
+  /** The size of buffered input and unsent replies. A large publish is accounted for separately. */
   long unreservedBytes() {
     return (isReceivingLargePublish() ? 0 : decoder.bufferedBytes()) + outbound.replyBytes();
   }
@@ -264,10 +254,7 @@ final class ConnectionSession {
     return closing == Closing.NOW || (closing == Closing.AFTER_REPLIES && !outbound.owesReply());
   }
 
-  /**
-   * Closes the connection. The input is released immediately, because the client may never read its
-   * last replies.
-   */
+  /** Starts closing. Frees the input buffer at once, because closing waits for a slow client. */
   private void close(Closing when) {
     if (closing != Closing.NOW) {
       closing = when;
@@ -276,10 +263,7 @@ final class ConnectionSession {
     endReservation();
   }
 
-  /**
-   * Handles bytes from the client; see {@link CommandDecoder#feed}. The array may be reused
-   * afterward.
-   */
+  /** Handles bytes from the client; see {@link CommandDecoder#feed}. The array is not kept. */
   void received(byte[] array, int from, int to) {
     int at = from;
     while (magicBytes < MAGIC.length && at < to) {
@@ -303,20 +287,22 @@ final class ConnectionSession {
   }
 
   /** Whether a publish is delayed by its topic's rate limit or is waiting for memory. */
-  boolean isHolding() {
+  boolean isPublishDelayed() {
     return publishing.isThrottled() || (reservation != null && !reservation.hasRoom());
   }
 
-  /** Whether a command waits for something other than the store, such as a leader. */
+  /**
+   * Whether a command is waiting for a rate limit, memory, a leader or an auth server. Waiting for
+   * a write to be stored does not count.
+   */
   boolean isBlocked() {
-    return isHolding()
+    return isPublishDelayed()
         || publishing.hasUnsent()
         || isSubscribing()
         || administered != null
         || (authentication != null && authentication.isWaiting());
   }
 
-  /** Whether a publish waits for its topic to open. */
   boolean awaitsTopic() {
     return publishing.awaitsTopic();
   }
@@ -327,7 +313,7 @@ final class ConnectionSession {
       publishing.discardUnsent();
       close(Closing.AFTER_REPLIES);
       sendReplies();
-    } else if (isHolding()) {
+    } else if (isPublishDelayed()) {
       reject(reservation.rejection(Cancellation.error().getMessage()));
     }
   }
@@ -397,7 +383,6 @@ final class ConnectionSession {
     return taken;
   }
 
-  /** Sends a heartbeat, which the client must respond to. */
   void heartbeat() {
     if (upgrade != null) {
       return; // a frame here would reach the client in the middle of its handshake
@@ -425,7 +410,7 @@ final class ConnectionSession {
 
   /** Executes all complete commands. */
   private void execute() {
-    boolean mayPause = clientMemory.isHalfFull(); // checked once per chunk: shared counter
+    boolean mayPause = clientMemory.isHalfFull(); // read only once: the counter is contended
     try {
       while (takesCommands()) {
         ClientCommand command = decoder.next(phase);
@@ -444,34 +429,35 @@ final class ConnectionSession {
         isPaused = mayPause && decoder.bufferedBytes() > 0 && isBacklogTooLarge();
       }
       publishing.send();
-      if (takesCommands()) { // otherwise the decoder may still contain a large publish
+      if (takesCommands()) { // if so, the decoder has at most a partial command left
         expect(decoder.unfinished());
       } else if (publishing.isThrottled()) {
-        endReservation(); // a throttled publish needs only half of it, so free it for others
-        publishing.throttle().holdInput(decoder.bufferedBytes());
+        endReservation(); // frees the memory that was only needed to receive the publish
+        publishing.throttle().chargeInput(decoder.bufferedBytes());
       }
     } catch (ProtocolException violation) {
-      publishing.send(); // executes the commands before the invalid one
+      publishing.send(); // sends the publishes that preceded the invalid command
       reject(violation);
     }
     if (isHeartbeatStale) { // reset the timer once per chunk, not for every IDENTIFY
       isHeartbeatStale = false;
       heartbeats.accept(client.heartbeatMillis());
     }
-    long countBytes = (long) stats.publishedTopics() * ConnectionMemory.PUBLISH_COUNT_BYTES;
-    if (stats.publishedTopics() > PUBLISH_COUNTS_FREE
-        && !memory.tryGrow(Part.PUBLISH_COUNTS, countBytes)) {
-      stats.forgetPublished();
-    }
+    chargePublishCounts();
     sendSettlements();
     decoder.retain();
     sendReplies();
   }
 
-  /**
-   * Reserves memory for an incomplete publish. Rejects unauthorized clients before reading the
-   * body.
-   */
+  private void chargePublishCounts() {
+    long bytes = (long) stats.publishedTopics() * ConnectionMemory.PUBLISH_COUNT_BYTES;
+    if (stats.publishedTopics() > PUBLISH_COUNTS_FREE
+        && !memory.tryGrow(Part.PUBLISH_COUNTS, bytes)) {
+      stats.forgetPublished();
+    }
+  }
+
+  /** Reserves memory for a partly received publish, or rejects it if it is unauthorized. */
   private void expect(Unfinished publish) throws ProtocolException {
     if (publish == null || (authentication != null && !authentication.admits(publish))) {
       endReservation();
@@ -540,7 +526,7 @@ final class ConnectionSession {
     if (authentication == null) {
       throw new ProtocolException(ErrorCode.E_AUTH_DISABLED, "AUTH disabled");
     }
-    // The secret is retained, and each query makes an encoded copy.
+    // Charge twice the secret's size: it is kept, and each auth request encodes a copy.
     memory.require(Part.SECRET, 2L * auth.length(), ErrorCode.E_AUTH_FAILED, "AUTH");
     authentication.accept(auth);
   }
@@ -601,8 +587,7 @@ final class ConnectionSession {
             + (features.deflate() ? ConnectionMemory.DEFLATE_BYTES : 0L);
     memory.require(Part.LAYERS, bytes, ErrorCode.E_IDENTIFY_FAILED, "IDENTIFY");
     isUpgraded = true;
-    endReservation(); // Release any memory reserved for an earlier publish, because the
-    // client's handshake may take a long time.
+    endReservation(); // the handshake may be slow, so free an earlier publish's memory
     List<TransportLayer> layers = new ArrayList<>();
     if (features.tls()) {
       ServerTls tls = context.tls().orElseThrow();
@@ -673,10 +658,7 @@ final class ConnectionSession {
     subscription.start(count -> memory.tryGrow(Part.SUBSCRIPTION, count * partitionBytes));
   }
 
-  /**
-   * Makes the topic or channel changes requested by a command of Youzan's NSQ fork. Later commands
-   * wait until the changes are complete.
-   */
+  /** Makes the topic or channel change that a Youzan command requests. Later commands wait. */
   private void administer(ClientCommand command) {
     administered = command;
     Caller caller = authentication == null ? Caller.ANONYMOUS : authentication.caller();
@@ -766,7 +748,6 @@ final class ConnectionSession {
     }
   }
 
-  /** Whether {@link #tick} must be called on the next tick. */
   boolean needsTick() {
     return isPaused
         || isReceivingLargePublish()
@@ -787,7 +768,7 @@ final class ConnectionSession {
     if (publishing.tick()) {
       execute();
     } else {
-      sendReplies(); // a publish may have been rejected instead of resent
+      sendReplies(); // the tick may have rejected a publish
     }
     if (subscription != null) {
       subscription.tick();
@@ -796,10 +777,7 @@ final class ConnectionSession {
     resumeIfPaused();
   }
 
-  /**
-   * Whether a publish is delayed by its topic's rate limit, so that {@link #retryThrottled} must be
-   * called.
-   */
+  /** Whether a rate limit delays a publish, so that {@link #retryThrottled} must be called. */
   boolean isThrottled() {
     return publishing.isThrottled();
   }
@@ -838,7 +816,14 @@ final class ConnectionSession {
     } else if (message instanceof OpenFailed failed) {
       publishing.openFailed(failed.topic(), failed.reason());
       execute();
-    } else if (message instanceof Subscribed subscribed) {
+    } else {
+      onRareMessage(message);
+    }
+    resumeIfPaused();
+  }
+
+  private void onRareMessage(ConnectionMessage message) {
+    if (message instanceof Subscribed subscribed) {
       onSubscribed(subscribed);
     } else if (message instanceof SubscribeFailed failed) {
       onSubscribeFailed(failed);
@@ -866,7 +851,6 @@ final class ConnectionSession {
     } else {
       throw new AssertionError("unhandled " + message);
     }
-    resumeIfPaused();
   }
 
   private void onSubscribed(Subscribed subscribed) {
@@ -906,10 +890,10 @@ final class ConnectionSession {
     try {
       long grantBytes = answered.grant().map(AuthGrant::heapBytes).orElse(0L);
       memory.require(Part.GRANT, grantBytes, ErrorCode.E_AUTH_FAILED, "AUTH");
-      ClientCommand held = authentication.answered(answered.grant());
-      if (held != null) {
-        execute(held);
-        publishing.send(); // an append cannot mix this copied body with bodies from a chunk
+      ClientCommand waiting = authentication.answered(answered.grant());
+      if (waiting != null) {
+        execute(waiting);
+        publishing.send(); // send it alone: an append's bodies must share one buffer
       }
     } catch (ProtocolException violation) {
       reject(violation);
@@ -921,7 +905,7 @@ final class ConnectionSession {
     try {
       authentication.reauthorize();
     } catch (ProtocolException revoked) {
-      if (subscription != null) { // stop deliveries now; closing waits until the error is read
+      if (subscription != null) { // stop deliveries now, because closing can take a while
         subscription.stop();
         sendSettlements();
       }

@@ -71,30 +71,19 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   /** How long a consumer may go without reading while other deliveries are waiting for memory. */
   private static final Duration READ_PAUSE_MAX = Duration.ofSeconds(5);
 
-  /** How long a client has to read its last replies; it may have disabled heartbeats. */
+  /** How long a closing connection waits for the client to read the remaining replies. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(30);
 
-  /**
-   * How long a closed connection waits for pending replies from partitions and channels before it
-   * releases its memory. The replies may have been lost.
-   */
+  /** How long a closed connection stays charged for memory while awaiting replies from actors. */
   private static final Duration BACKLOG_TIMEOUT = Duration.ofSeconds(30);
 
-  /**
-   * How often the session retries waiting operations and {@link ReadyShares} rotates RDY shares.
-   */
+  /** How often the session retries waiting operations, and moves RDY between partitions. */
   private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
-  /**
-   * Free space at the start of the input array, where the decoder can prepend the incomplete
-   * command left over from the previous read.
-   */
+  /** Space before the input, where the decoder prepends a partial command from the last read. */
   private static final int HEADROOM_BYTES = 32 << 10;
 
-  /**
-   * Input is copied into this array, because the decoder needs an array and Netty's buffers are
-   * off-heap.
-   */
+  /** Input is copied here, because the decoder needs an array and Netty's buffers are off-heap. */
   private static final FastThreadLocal<byte[]> INPUT =
       new FastThreadLocal<>() {
         @Override
@@ -113,10 +102,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private final Runnable firstCommandReceived;
   private final Runnable stopped;
 
-  /**
-   * Runs {@code firstCommandReceived} when the client has sent its first complete command, and
-   * {@code stopped} when the connection has released its memory.
-   */
+  /** Creates a stage, which runs {@code stopped} once the connection has released its memory. */
   ConnectionStage(
       ConnectionContext context,
       long id,
@@ -173,11 +159,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     @Override
     public void preStart() {
       setKeepGoing(true);
-      FairScheduler.chargeActorTo(id); // until the client publishes or subscribes
+      FairScheduler.chargeActorTo(id);
 
       StageActor actor = getStageActor(this::onEnvelope);
       ActorRef<ConnectionMessage> self = Adapter.toTyped(actor.ref());
-      String remoteIp = NetUtil.toAddressString(remote.getAddress()); // as nsqd writes it: ::1
+      String remoteIp = NetUtil.toAddressString(remote.getAddress()); // compressed IPv6, as in nsqd
       stats =
           new ClientStats(
               NetUtil.toSocketAddressString(remote),
@@ -205,7 +191,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private BoxedUnit onEnvelope(Tuple2<akka.actor.ActorRef, Object> envelope) {
       if (isEnded) {
         if (envelope._2() instanceof ConnectionMessage late && session.awaitsMoreAfter(late)) {
-          count(session.heldBytes());
+          count(session.heapBytes());
         } else {
           completeStage();
         }
@@ -267,18 +253,16 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     }
 
     /**
-     * Discards delayed publishes if the client may have disconnected, because that client would
-     * retry them elsewhere.
+     * Discards delayed publishes if the client seems to have disconnected, as it will resend them.
      */
     private void discardIfAbandoned() {
-      if (session.isHolding() && readAhead.get() == Input.ENDED) {
+      if (session.isPublishDelayed() && readAhead.get() == Input.ENDED) {
         session.discardUnsent();
       }
     }
 
     /**
-     * Checks whether the client of a waiting command is still connected. A heartbeat serves as the
-     * probe, unless the client has disabled heartbeats.
+     * While a command is blocked, sends heartbeats to detect whether the client has disconnected.
      */
     private void onWatch() {
       if (!session.isBlocked()) {
@@ -333,9 +317,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       end();
     }
 
-    /**
-     * Closes the connection. The stage keeps running until its pending requests to actors complete.
-     */
+    /** Closes the connection. The stage keeps running until its requests to actors are answered. */
     private void end() {
       if (isEnded) {
         return;
@@ -347,7 +329,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
       complete(out);
       cancel(in);
-      count(session.heldBytes());
+      count(session.heapBytes());
       scheduleOnce(BACKLOG, BACKLOG_TIMEOUT);
     }
 
@@ -382,10 +364,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       firstCommandReceived.run();
     }
 
-    /**
-     * Schedules the heartbeat timer at half the heartbeat interval, so that a client that has been
-     * silent for two intervals is detected promptly.
-     */
+    /** Runs the timer twice per heartbeat interval, to detect a silent client promptly. */
     private void scheduleHeartbeats(long intervalMillis) {
       if (intervalMillis == beatMillis) {
         return;
@@ -447,7 +426,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       if (session.isConsumer()) {
         countMessages();
       }
-      count(session.heldBytes() + (session.isConsumer() ? 0 : unsentBytes()));
+      count(session.heapBytes() + (session.isConsumer() ? 0 : unsentBytes()));
       if (countedBytes > before
           && session.unreservedBytes() >= ClientMemory.SMALL_BYTES
           && memory.isOverdrawn()) {
@@ -459,8 +438,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       if (deliveries == null) {
         deliveries = new DeliveryMemory(chargedTopic);
       }
-      long held = session.outbound().messageBytes() + unsentBytes();
-      countedMessageBytes = deliveries.recount(countedMessageBytes, held);
+      long bytes = session.outbound().messageBytes() + unsentBytes();
+      countedMessageBytes = deliveries.recount(countedMessageBytes, bytes);
       if (countedMessageBytes > 0 && !isCheckingUnread) {
         isCheckingUnread = true;
         scheduleOnce(UNREAD, UNREAD_CHECK);
@@ -473,8 +452,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       }
     }
 
-    private void count(long heldBytes) {
-      countedBytes = memory.recount(countedBytes, heldBytes);
+    private void count(long heapBytes) {
+      countedBytes = memory.recount(countedBytes, heapBytes);
     }
 
     private long unsentBytes() {

@@ -25,9 +25,8 @@ public final class Connections {
   private final ClientMemory memory;
 
   /**
-   * The last connection ID assigned. IDs are positive and unique across the cluster, because
-   * channels use them to identify connections on any node. The upper 32 bits are chosen randomly
-   * each time a node starts.
+   * The last connection ID assigned. Channels use these IDs to identify connections from all nodes,
+   * so each node picks the upper 32 bits at random when it starts.
    */
   private final AtomicLong lastId =
       new AtomicLong((long) ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE) << Integer.SIZE);
@@ -40,7 +39,6 @@ public final class Connections {
     return memory;
   }
 
-  /** Returns an ID that is unique across the cluster. */
   long nextId() {
     return lastId.incrementAndGet();
   }
@@ -66,7 +64,6 @@ public final class Connections {
         .runWith(Sink.ignore(), system);
   }
 
-  /** Sends a message to every connection. */
   public void tellAll(ConnectionMessage message) {
     open.values().forEach(connection -> connection.tell(message));
   }

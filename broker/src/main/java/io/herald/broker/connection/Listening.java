@@ -47,12 +47,10 @@ public final class Listening {
   private Listening() {}
 
   /**
-   * Starts listening. Port 0 selects a free port. A stale Unix socket left by a crashed node is
-   * replaced.
+   * Starts listening, and replaces a stale Unix socket. Fails if the address cannot be bound.
    *
    * @param readBytesMax the maximum size of one socket read
    * @param accept receives each connection on its event loop. Auto-read is disabled
-   * @return the listening channel; fails if the address cannot be bound
    */
   public static CompletionStage<Channel> start(
       ServerBootstrap server,
@@ -100,10 +98,7 @@ public final class Listening {
     return bound;
   }
 
-  /**
-   * Sets the TCP keepalive times. NIO and io_uring use different options, and Unix sockets have
-   * none.
-   */
+  /** NIO and io_uring use different options for TCP keepalive, and Unix sockets have none. */
   private static void setKeepAliveTimes(Channel socket) {
     if (socket instanceof NioSocketChannel) {
       socket.config().setOption(NIO_KEEP_IDLE, KeepAlive.SECONDS);
@@ -126,10 +121,7 @@ public final class Listening {
         : new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
   }
 
-  /**
-   * Logs that connections cannot be accepted, usually because too many files are open. Netty
-   * retries.
-   */
+  /** Logs a failure to accept, usually because too many files are open. Netty then retries. */
   private static final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
     private static final Logger LOG = LoggerFactory.getLogger(Listening.class);
     private static final LogLimit LIMIT = new LogLimit(Duration.ofSeconds(10));
@@ -139,8 +131,8 @@ public final class Listening {
       String ending = LIMIT.suffix(NodeClock.monotonicNanos());
       if (ending != null) {
         LOG.warn(
-            "cannot accept new connections on {}: {}; if this persists, raise the open"
-                + " file limit (ulimit -n){}",
+            "cannot accept new connections on {}: {};"
+                + " if this persists, raise the open file limit (ulimit -n){}",
             listener.channel().localAddress(),
             trouble.getMessage(),
             ending);
@@ -175,7 +167,7 @@ public final class Listening {
   private static boolean answers(UnixDomainSocketAddress address) {
     try (SocketChannel probe = SocketChannel.open(address)) {
       return probe.isConnected();
-    } catch (IOException rejected) {
+    } catch (IOException refused) {
       return false;
     }
   }

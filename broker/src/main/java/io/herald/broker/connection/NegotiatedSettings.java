@@ -21,16 +21,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The settings that a client negotiated with IDENTIFY, and the JSON request and response (NSQ
- * protocol, IDENTIFY).
+ * The settings that a client negotiated with IDENTIFY, and that command's JSON request and reply.
  *
  * @param featureNegotiation whether the reply to IDENTIFY is JSON
  * @param heartbeatMillis time between heartbeats; 0 = no heartbeats
- * @param messageTimeoutMillis how long a message may stay in flight before it is requeued
  * @param outputBufferMillis how long the server may buffer output; 0 = no buffering
  * @param messageIds whether an OK contains the message ID
  * @param timestamps whether the client asked if it may publish with timestamps
- * @param wantsSiteId whether the client asked for the ID of this site
+ * @param wantsSiteId whether the client asked for the ID that identifies this node's store
  * @param readyCountMax the largest RDY that the client may send
  */
 record NegotiatedSettings(
@@ -53,6 +51,7 @@ record NegotiatedSettings(
   private static final int OUTPUT_BUFFER_BYTES_DEFAULT = 16 * 1024;
   private static final long OUTPUT_BUFFER_BYTES_MIN = 64;
   private static final long MESSAGE_TIMEOUT_MILLIS_MIN = 1000;
+  private static final long DISABLED = -1;
   private static final int SAMPLE_RATE_MAX = 99;
   private static final int TAG_LENGTH_MAX = 100;
 
@@ -61,15 +60,10 @@ record NegotiatedSettings(
 
   private static final ObjectReader REQUESTS = StrictJson.readerFor(Request.class);
 
-  /**
-   * The TLS and compression settings granted to a client.
-   *
-   * @param deflateLevel from 1 (fast) to 9 (small); set even if deflate is off
-   */
+  /** The TLS and compression granted. The deflate level, 1 to 9, is set even if deflate is off. */
   record Features(boolean tls, boolean snappy, boolean deflate, int deflateLevel) {
     private static final int DEFLATE_LEVEL_DEFAULT = 6;
 
-    /** Neither TLS nor compression. */
     static final Features NONE = new Features(false, false, false, DEFLATE_LEVEL_DEFAULT);
 
     boolean isAny() {
@@ -109,12 +103,12 @@ record NegotiatedSettings(
   }
 
   /**
-   * Compiles and returns the filter for a SUB. Compilation is delayed until SUB, when the client
-   * has authenticated. For Youzan clients, a pattern with unknown syntax is ignored, as in Youzan's
-   * nsqd; Youzan's Java client then does the filtering itself.
+   * Validates the filter when the client subscribes. The pattern is not compiled earlier, because
+   * the client must authenticate first. As in Youzan's nsqd, an invalid pattern from a Youzan
+   * client is ignored, and that client filters the messages itself.
    *
-   * @throws ProtocolException E_BAD_BODY if a pattern is too large, or if it is invalid and the
-   *     client is not a Youzan client
+   * @throws ProtocolException E_BAD_BODY if the pattern is too large, or if a client other than
+   *     Youzan's sent an invalid pattern
    */
   HeaderFilter validFilter() throws ProtocolException {
     try {
@@ -166,10 +160,7 @@ record NegotiatedSettings(
     return reply.toString();
   }
 
-  /**
-   * The client's JSON. Unknown keys are ignored and keys are case-insensitive, but wrong types are
-   * errors.
-   */
+  /** The body of IDENTIFY; see {@link StrictJson} for how it is parsed. */
   record Request(
       @JsonProperty("client_id") String clientId,
       @JsonProperty("hostname") String hostname,
@@ -209,33 +200,9 @@ record NegotiatedSettings(
     NegotiatedSettings applyTo(
         NegotiatedSettings current, BrokerSettings broker, boolean tlsOffered)
         throws ProtocolException {
-      long heartbeatMillis =
-          heartbeatInterval == -1
-              ? 0
-              : chosen(
-                  "heartbeat interval",
-                  heartbeatInterval,
-                  current.heartbeatMillis,
-                  HEARTBEAT_MILLIS_MIN,
-                  broker.maxHeartbeatInterval().toMillis());
-      long bufferBytes =
-          outputBufferSize == -1
-              ? 1
-              : chosen(
-                  "output buffer size",
-                  outputBufferSize,
-                  current.outputBufferBytes,
-                  OUTPUT_BUFFER_BYTES_MIN,
-                  broker.maxOutputBufferSize());
-      long bufferMillis =
-          outputBufferTimeout == -1 || outputBufferSize == -1
-              ? 0
-              : chosen(
-                  "output buffer timeout",
-                  outputBufferTimeout,
-                  current.outputBufferMillis,
-                  broker.minOutputBufferTimeout().toMillis(),
-                  broker.maxOutputBufferTimeout().toMillis());
+      long heartbeatMillis = heartbeatMillis(current, broker);
+      long bufferBytes = bufferBytes(current, broker);
+      long bufferMillis = bufferMillis(current, broker);
       inRange("sample rate", sampleRate, 0, SAMPLE_RATE_MAX);
       return new NegotiatedSettings(
           identity(current),
@@ -258,10 +225,38 @@ record NegotiatedSettings(
           features(broker, tlsOffered));
     }
 
-    /**
-     * The RDY limit to grant. A client can only raise the default limit, and a request that is too
-     * high is capped.
-     */
+    private long heartbeatMillis(NegotiatedSettings current, BrokerSettings broker)
+        throws ProtocolException {
+      if (heartbeatInterval == DISABLED) {
+        return 0;
+      }
+      long max = broker.maxHeartbeatInterval().toMillis();
+      long before = current.heartbeatMillis;
+      return chosen("heartbeat interval", heartbeatInterval, before, HEARTBEAT_MILLIS_MIN, max);
+    }
+
+    private long bufferBytes(NegotiatedSettings current, BrokerSettings broker)
+        throws ProtocolException {
+      if (outputBufferSize == DISABLED) {
+        return 1;
+      }
+      long max = broker.maxOutputBufferSize();
+      long before = current.outputBufferBytes;
+      return chosen("output buffer size", outputBufferSize, before, OUTPUT_BUFFER_BYTES_MIN, max);
+    }
+
+    private long bufferMillis(NegotiatedSettings current, BrokerSettings broker)
+        throws ProtocolException {
+      if (outputBufferTimeout == DISABLED || outputBufferSize == DISABLED) {
+        return 0;
+      }
+      long min = broker.minOutputBufferTimeout().toMillis();
+      long max = broker.maxOutputBufferTimeout().toMillis();
+      long before = current.outputBufferMillis;
+      return chosen("output buffer timeout", outputBufferTimeout, before, min, max);
+    }
+
+    /** The RDY limit to grant: what the client asked for, between the default and the maximum. */
     private int readyCountMax(BrokerSettings broker) {
       long granted = Math.min(maxRdyCount, broker.maxNegotiatedRdyCount());
       return (int) Math.max(broker.maxRdyCount(), granted);
@@ -284,11 +279,8 @@ record NegotiatedSettings(
               orElse(topologyRegion, ""));
       if (identity.length() > IDENTITY_LENGTH_MAX) {
         throw badBody(
-            "IDENTIFY client_id, hostname, user_agent, topology_zone and"
-                + " topology_region have "
-                + identity.length()
-                + " characters in total; the limit is "
-                + IDENTITY_LENGTH_MAX);
+            "IDENTIFY client_id, hostname, user_agent, topology_zone and topology_region have %d characters in total; the limit is %d"
+                .formatted(identity.length(), IDENTITY_LENGTH_MAX));
       }
       return identity;
     }
@@ -307,10 +299,7 @@ record NegotiatedSettings(
       return Boolean.TRUE.equals(extendSupport) ? Headers.Layout.ALWAYS : own;
     }
 
-    /**
-     * Negotiates the features. A client without feature negotiation gets none, because it would not
-     * receive the reply.
-     */
+    /** Grants TLS and compression. Without feature negotiation, the client gets neither. */
     private Features features(BrokerSettings broker, boolean tlsOffered) throws ProtocolException {
       if (!featureNegotiation) {
         return Features.NONE;
@@ -400,7 +389,12 @@ record NegotiatedSettings(
         throw invalid(
             "filter_ext_key and filter_data must have 1 to " + TEXT_LENGTH_MAX + " characters");
       }
-      Kind kind = type == 2 ? Kind.REGEX : type == 3 ? Kind.GLOB : Kind.EQUAL;
+      Kind kind =
+          switch (type) {
+            case 2 -> Kind.REGEX;
+            case 3 -> Kind.GLOB;
+            default -> Kind.EQUAL;
+          };
       return new Condition(kind, pair.key(), pair.data());
     }
 

@@ -41,10 +41,7 @@ public final class OutboundQueue {
   /** Heap overhead per reply, excluding its content. */
   private static final int REPLY_BYTES = 100;
 
-  /**
-   * A queued slice is copied if it is smaller than 1/n of its backing array, so that it does not
-   * keep the whole array in memory.
-   */
+  /** A slice smaller than a quarter of its backing array is copied, so the array can be freed. */
   private static final int ARRAY_SHARE = 4;
 
   private static final byte[] OK = FrameEncoder.response("OK");
@@ -101,8 +98,7 @@ public final class OutboundQueue {
     final Ticket ticket;
     final ErrorCode failureCode;
     final byte[] frame;
-    final Function<Ticket, byte[]>
-        answer; // builds the reply once the append is stored; null = plain OKs
+    final Function<Ticket, byte[]> answer; // builds the reply; null = plain OKs
     int oks;
 
     Reply(Ticket ticket, ErrorCode failureCode, byte[] frame, Function<Ticket, byte[]> answer) {
@@ -177,7 +173,7 @@ public final class OutboundQueue {
   }
 
   private void publish(Ticket ticket, ErrorCode failureCode, Function<Ticket, byte[]> answer) {
-    replyBytes += REPLY_BYTES; // unlike plain OKs, each of these uses memory
+    replyBytes += REPLY_BYTES; // unlike a plain OK, this reply uses memory
     owed.addLast(new Reply(ticket, failureCode, null, answer));
   }
 
@@ -187,36 +183,27 @@ public final class OutboundQueue {
     owed.addLast(new Reply(null, null, frame, null));
   }
 
-  /**
-   * Marks the client as one that may lack access to some topics, so that file paths are masked in
-   * its errors.
-   */
+  /** Hides file paths in errors sent to this client, which may not be allowed to see all topics. */
   void restrict() {
     isRestricted = true;
   }
 
-  /**
-   * A broker error as the client may see it: with file paths masked if the client is restricted.
-   */
+  /** An error as this client may see it; see {@link #restrict}. */
   String disclosed(String error) {
     return isRestricted ? Secrets.maskPaths(error) : error;
   }
 
-  /** Adds an OK that is already known. */
   void ok() {
     reply(OK);
   }
 
-  /** Whether any reply is still pending. */
   public boolean owesReply() {
     return !owed.isEmpty();
   }
 
   /**
-   * Sends all replies up to the first pending one.
-   *
-   * @return the publish that has failed, or null if none has. The error for a failed publish must
-   *     be the last reply on the connection
+   * Sends all replies up to the first that is not known yet. If a publish has failed, its error is
+   * the connection's last reply, and its ticket is returned; otherwise null is returned.
    */
   public Ticket sendReplies() {
     for (Reply head = owed.peekFirst(); head != null; head = owed.peekFirst()) {
@@ -265,15 +252,11 @@ public final class OutboundQueue {
     return replyBytes;
   }
 
-  /** Whether there is nothing to write to the socket. */
   boolean isEmpty() {
     return frames.isEmpty();
   }
 
-  /**
-   * Removes the next write from the queue: whole slices totaling up to 256 KiB, or a single larger
-   * slice.
-   */
+  /** Takes the next write from the queue: whole slices up to 256 KiB, or one larger slice. */
   ByteBuf nextWrite(ByteBufAllocator allocator) {
     int size = 0;
     for (FrameSlice slice : frames) {

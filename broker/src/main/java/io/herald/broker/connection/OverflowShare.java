@@ -11,22 +11,20 @@ package io.herald.broker.connection;
 final class OverflowShare {
   private static final int ALL = 100;
 
-  private int percent; // 0 to 99
-  private long credit; // earned by normal deliveries; a low-priority one costs ALL - percent
+  private int percent; // the low-priority share of deliveries, 0 to 99
+  private long credit; // a normal delivery adds percent; a low-priority one costs ALL - percent
   private int turn; // ready count currently granted to the overflow partition; 0 = none
 
   void percent(int ofDeliveries) {
     percent = ofDeliveries;
   }
 
-  /** The part of the ready count that low-priority messages get now. */
+  /** The part of the consumer's ready count that low-priority messages get now. */
   int readyCount(int ofConsumer) {
     return Math.min(turn, ofConsumer);
   }
 
-  /**
-   * Grants the overflow partition a ready count of {@code count}, whatever credit it has earned.
-   */
+  /** Grants this ready count to the overflow partition, even if it has not earned enough credit. */
   void grant(int count) {
     turn = count;
     credit = cost(count);
@@ -41,12 +39,7 @@ final class OverflowShare {
     }
   }
 
-  /**
-   * Counts delivered low-priority messages.
-   *
-   * @param isSpare whether no normal message was waiting, in which case the credit does not go
-   *     below zero
-   */
+  /** Counts low-priority deliveries. {@code isSpare} means that no normal message was waiting. */
   void spend(int count, boolean isSpare, int readyCount) {
     credit = Math.max(credit - cost(count), isSpare ? 0 : -cost(readyCount));
     if (credit < cost(1)) {

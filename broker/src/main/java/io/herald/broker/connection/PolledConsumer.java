@@ -30,6 +30,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
 import io.herald.protocol.message.Headers;
@@ -53,15 +54,15 @@ import java.util.concurrent.atomic.AtomicReference;
  * sees an ordinary consumer whose ready count is the number of messages requested.
  *
  * <pre>
- * RECEIVING ──the first messages, or none in time──► CLOSING ──all sent has arrived──► reply
- *    HOLDING ◄── there are some ────────────────────────────────────────────────────────┘
- *       └──── all are finished, requeued or timed out ──► stopped
+ * RECEIVING  waits for the first messages, or until the request times out
+ * CLOSING    waits for the messages that the channels have already sent, then replies
+ * SETTLING   waits until every message is finished, requeued or timed out, then stops
  * </pre>
  *
- * <p>The reply waits until all messages that the channels sent have arrived, so it contains every
- * in-flight message. The client can settle them through any node, which contacts the channel
- * ({@link io.herald.broker.request.Change.SettleMessages}) rather than this actor. If this node
- * dies, the channel redelivers the messages, as it does when a connection closes.
+ * <p>The reply therefore contains every in-flight message. The client can settle the messages
+ * through any node, which contacts the channel ({@link
+ * io.herald.broker.request.Change.SettleMessages}) rather than this actor. If this node dies, the
+ * channel redelivers the messages, as it does when a connection closes.
  */
 public final class PolledConsumer extends AbstractBehavior<Object> {
   /** The tick interval of {@link ReadyShares}. */
@@ -70,37 +71,34 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** How long to wait after the first message for more from other partitions. */
   private static final Duration GATHER_TIME = Duration.ofMillis(20);
 
-  /** Timeout for the reply from a node that may have sent more messages. */
+  /** How long to wait for the partitions to confirm RDY 0 before replying to the client. */
   private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
   /**
-   * Time allowed for a topic to start or fail over. If the client's wait for messages is shorter
-   * than this, its timer starts only once the subscription has succeeded.
+   * How long a topic may take to start or fail over. If a client's {@code maxWait} is shorter, that
+   * wait starts only once the subscription has succeeded.
    */
-  private static final Duration START_TIME = Duration.ofSeconds(10);
+  private static final Duration START_TIME = Timeouts.FAILOVER;
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
   /** Heap usage of one polled consumer, including its state in the channel. */
-  private static final int HELD_BYTES = 16 << 10;
+  private static final int CONSUMER_BYTES = 16 << 10;
 
   /** No more messages are requested once they total this many bytes. */
   private static final int RESPONSE_BYTES = 4 << 20;
 
-  /**
-   * Number of copies of a message in memory until the response is built: the original and its JSON.
-   */
+  /** A message is in memory twice until the response is built: the original and its JSON. */
   private static final int COPIES = 2;
 
   /**
    * A client's request.
    *
    * @param max the maximum number of messages, at least 1
-   * @param maxWait how long to wait for the first one
-   * @param messageTimeout time after which unfinished messages are redelivered; empty = the node's
-   *     setting
-   * @param responded completes when the response is built or has failed. Until then, the messages
-   *     count as unwritten deliveries, which keeps channels from sending faster than responses are
+   * @param maxWait how long to wait for the first message
+   * @param messageTimeout when unfinished messages are redelivered; empty = the node's setting
+   * @param responded completes when the response is built or has failed. Only then are the messages
+   *     reported as written to the client, so channels cannot send faster than responses are
    *     encoded
    */
   public record ReceiveRequest(
@@ -127,15 +125,14 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /**
    * A message for the client.
    *
-   * @param holder an unguessable token that proves to {@link
-   *     io.herald.broker.request.Change.SettleMessages} that the client received the message
+   * @param consumer the consumer's unguessable ID, which the client needs to settle the message
    * @param attempts the number of deliveries, including this one
    * @param key the partition key; empty = none
    * @param headers as JSON; empty = none
    */
   public record Received(
       long id,
-      long holder,
+      long consumer,
       long timestampNanos,
       int attempts,
       String key,
@@ -143,7 +140,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       byte[] body) {
 
     /** Parses a frame in the {@link Headers.Layout#WITH_KEY} layout. */
-    private static Received of(long holder, byte[] frames, int at) {
+    private static Received of(long consumer, byte[] frames, int at) {
       int from = at + MessageFrame.HEADER_BYTES;
       ByteBuffer rest = ByteBuffer.wrap(frames, from, MessageFrame.next(frames, at) - from);
       MessageFrame.Extras extras = MessageFrame.Extras.read(MessageFrame.type(frames, at), rest);
@@ -151,7 +148,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       rest.get(body);
       return new Received(
           MessageFrame.id(frames, at),
-          holder,
+          consumer,
           MessageFrame.timestampNanos(frames, at),
           MessageFrame.attempts(frames, at),
           extras.key(),
@@ -173,7 +170,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private enum Phase {
     RECEIVING,
     CLOSING,
-    HOLDING
+    SETTLING
   }
 
   /** One partition's channel. */
@@ -181,7 +178,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     final ActorRef<ChannelProtocol.Command> channel;
     int unanswered;
     int inFlight;
-    long unreportedBytes; // bytes that the channel still counts as unwritten
+    long unreportedBytes; // received, but not yet reported as written to the client
 
     Link(ActorRef<ChannelProtocol.Command> channel) {
       this.channel = channel;
@@ -199,7 +196,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(this::share); // used while RECEIVING
   private final List<Received> messages = new ArrayList<>();
-  private final ConnectionMemory unforeseen; // for partitions beyond the initial count
+  private final ConnectionMemory unforeseen; // memory for extra partitions found later
   private long messageBytes;
   private long countedBytes; // bytes currently charged to ClientMemory
   private boolean hasRequested; // whether the ready count was passed to ReadyShares
@@ -245,7 +242,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                 true,
                 false),
             count ->
-                unforeseen.tryGrow(Part.SUBSCRIPTION, heldBytes(count) - heldBytes(partitions))));
+                unforeseen.tryGrow(Part.SUBSCRIPTION, heapBytes(count) - heapBytes(partitions))));
     var unused =
         answer.whenComplete(
             (taken, failure) -> {
@@ -263,8 +260,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /**
    * Creates the consumer for one request.
    *
-   * @param partitions the topic's known partition count. Their memory is reserved immediately,
-   *     because many more requests can arrive before the first has subscribed
+   * @param partitions the topic's known partition count. Memory for these partitions is reserved
+   *     immediately, because many more requests can arrive before this consumer has subscribed
    * @param answer completes with the messages (none on a timeout), or fails with a {@link
    *     BrokerException}. Canceling it returns the messages to the channel
    * @throws BrokerException if the requested timeout is too long or the node is low on memory
@@ -285,7 +282,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
           Reason.TOO_MANY_CONSUMERS,
           "this node is low on memory for clients; finish some messages first");
     }
-    long counted = memory.recount(0, heldBytes(partitions));
+    long counted = memory.recount(0, heapBytes(partitions));
     // Akka retains the setup lambda for the actor's lifetime. Pass the future through a reference
     // that is then cleared, or the lambda would keep the future's messages in memory.
     var handOver = new AtomicReference<>(answer);
@@ -314,8 +311,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   private Behavior<Object> onStopped() {
-    // Unsubscribe as "interrupted", so that in-flight messages do not count as failed. An HTTP
-    // client has no connection to close, so it is never the cause of this stop.
+    // Unsubscribe as "interrupted", so that in-flight messages do not count as failed.
     links.values().forEach(link -> link.channel.tell(new ChannelProtocol.Unsubscribe(id, true)));
     connections.remove(id);
     count(0);
@@ -369,9 +365,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   /**
-   * Sets the ready count. If the topic has an overflow partition, this waits until all partitions
-   * have joined or one tick has passed. Otherwise, the first partition to join would fill the
-   * request regardless of its priority.
+   * Sets the ready count. If the topic has an overflow partition, this first waits up to one tick
+   * until all partitions are subscribed. Otherwise, low-priority messages could fill the response
+   * just by arriving first.
    */
   private void requestMessages(boolean isOverdue) {
     if (hasRequested) {
@@ -407,15 +403,15 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private void count() {
     int linked = Math.max(links.size(), phase == Phase.RECEIVING ? partitions : 0);
-    count(heldBytes(linked) + COPIES * messageBytes);
+    count(heapBytes(linked) + COPIES * messageBytes);
   }
 
-  private static long heldBytes(int partitions) {
-    return HELD_BYTES + (long) partitions * ConnectionMemory.PARTITION_BYTES;
+  private static long heapBytes(int partitions) {
+    return CONSUMER_BYTES + (long) partitions * ConnectionMemory.PARTITION_BYTES;
   }
 
-  private void count(long heldBytes) {
-    countedBytes = memory.recount(countedBytes, heldBytes);
+  private void count(long heapBytes) {
+    countedBytes = memory.recount(countedBytes, heapBytes);
   }
 
   private void onReadySet(ReadySet set) {
@@ -463,7 +459,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       return this;
     }
     if (phase == Phase.CLOSING) {
-      phase = Phase.HOLDING;
+      phase = Phase.SETTLING;
       timers.cancel(Timer.TOO_LATE);
       timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
       answer.complete(List.copyOf(messages));
@@ -473,14 +469,11 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       var unused =
           request.responded().whenComplete((done, failure) -> self.tell(Responded.INSTANCE));
     }
-    boolean isAnyHeld = links.values().stream().anyMatch(link -> link.inFlight > 0);
-    return isAnyHeld ? this : Behaviors.stopped();
+    boolean isAnyInFlight = links.values().stream().anyMatch(link -> link.inFlight > 0);
+    return isAnyInFlight ? this : Behaviors.stopped();
   }
 
-  /**
-   * Sets the ready count to 0. Each partition's reply confirms that all of its messages have
-   * arrived.
-   */
+  /** Sends RDY 0. Each partition's reply confirms that all of its messages have arrived. */
   private void close() {
     phase = Phase.CLOSING;
     timers.cancel(Timer.TURN);

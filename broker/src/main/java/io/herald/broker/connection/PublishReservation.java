@@ -4,13 +4,13 @@ import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.ByteSize;
 import io.herald.protocol.command.ClientCommand.Publish;
-import io.herald.protocol.command.CommandDecoder.Unfinished;
+import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.error.ProtocolException;
 
 /**
- * Reserves memory for a large publish while it is being received. The socket is read only once the
- * whole publish fits. Slow senders are rejected while other clients are waiting for memory. Time is
- * measured in {@link ConnectionStage} ticks, ten per second.
+ * Reserves memory for a large publish while it is being received. Reading from the socket pauses
+ * until there is memory for the whole publish. Slow senders are rejected while other clients are
+ * waiting for memory. Time is measured in {@link ConnectionStage} ticks, ten per second.
  */
 final class PublishReservation {
   /** How long a client may wait for memory before it is rejected. */
@@ -19,10 +19,7 @@ final class PublishReservation {
   /** Minimum bytes per tick while other clients are waiting (0.5 Mbit/s). */
   private static final int TICK_BYTES_MIN = 6400;
 
-  /**
-   * A sender that exceeds the minimum rate earns credit, which covers later pauses. This caps the
-   * credit at two seconds' worth of {@code TICK_BYTES_MIN}.
-   */
+  /** A fast sender earns credit for later pauses: at most two seconds at the minimum rate. */
   private static final int CREDIT_BYTES_MAX = 20 * TICK_BYTES_MIN;
 
   private static final String SHORTAGE =
@@ -43,9 +40,8 @@ final class PublishReservation {
   }
 
   /**
-   * Called after each chunk of input that ends within the publish.
+   * Reserves memory for a partly received publish; called after each chunk of its input.
    *
-   * @param arriving the incomplete publish
    * @param isFirstCommand whether the client has not sent a complete command yet
    * @throws ProtocolException if there is not enough memory
    */
@@ -58,10 +54,10 @@ final class PublishReservation {
     } else if (messages > ClientMemory.PUBLISH_MESSAGES_MAX) {
       throw tooBig(ClientMemory.tooManyMessages(arriving.hasHeaders()));
     } else if (reservation != null) {
-      require(reservation.covers(bytes)); // the publish has outgrown its first estimate
+      require(reservation.covers(bytes)); // fails if the publish outgrew its reservation
     } else if (arriving.bodyBytes() > memory.bytesMax()) {
       throw tooBig(
-          "%s of %s do not fit into the %s of memory for clients; restart the node with a larger HERALD_HEAP"
+          "%s of %s does not fit in the %s of memory for clients; restart the node with a larger HERALD_HEAP"
               .formatted(
                   arriving.command(),
                   ByteSize.format(arriving.bodyBytes()),
@@ -71,15 +67,11 @@ final class PublishReservation {
       boolean isTooNew =
           isFirstCommand && memory.isHalfFull() && !ofTopic.budget().isGuaranteed(bytes);
       require(!ofTopic.publishes().rejects(bytes) && !isTooNew);
-      reservation = ofTopic.publishes().enter(bytes, () -> {}); // no callback; tick polls it
+      reservation = ofTopic.publishes().enter(bytes, () -> {}); // tick() polls the reservation
     }
   }
 
-  /**
-   * Checks a publish that arrived in one chunk and therefore has no reservation.
-   *
-   * @throws ProtocolException if it is large and the memory budget is exceeded
-   */
+  /** Rejects a large publish that arrived in one chunk if the memory budget is exceeded. */
   static void checkUnreserved(Publish whole, ClientMemory memory) throws ProtocolException {
     boolean hasHeaders = !whole.headers().jsonByOffset().isEmpty();
     long bytes =
@@ -102,12 +94,10 @@ final class PublishReservation {
   }
 
   /**
-   * Enforces the time limits; called once per tick.
+   * Rejects a client that has waited too long for memory, or sends too slowly while others wait.
    *
    * @param bufferedBytes how much of the publish has arrived
    * @param isPaused whether reading is paused because of earlier publishes
-   * @throws ProtocolException if the client has waited too long, or sends too slowly while others
-   *     are waiting
    */
   void tick(int bufferedBytes, boolean isPaused) throws ProtocolException {
     if (!reservation.isAdmitted()) {

@@ -54,15 +54,13 @@ import java.util.Optional;
  */
 final class Publishing {
   /**
-   * The minimum size of the window for unacknowledged publishes. With the embedded store, the
-   * window never grows beyond this.
+   * The initial limit on unacknowledged bytes. It grows only if partitions can be on other nodes.
    */
   private static final int WINDOW_BYTES_MIN = 1 << 20;
 
   /**
-   * Ticks after which a publish is rejected if its deduplication key maps to an unavailable
-   * partition, so that the client can retry with another key. This is longer than a partition takes
-   * to move or fail over.
+   * A publish is rejected after this many 100 ms ticks (longer than a failover) if the partition of
+   * its deduplication key is unavailable. The client can then retry with another key.
    */
   private static final int UNAVAILABLE_TICKS_MAX = 25;
 
@@ -86,30 +84,29 @@ final class Publishing {
   /** The messages in the current input chunk. Each collector becomes one append. */
   private final List<Collector> collectors = new ArrayList<>();
 
-  /** The blocked command, which also blocks all later input; null if there is none. */
-  private Publish held;
+  /** The publish that cannot be sent yet, and that later commands wait for; null if none. */
+  private Publish blocked;
 
-  private WaitsFor heldFor = WaitsFor.ANSWERS;
+  private WaitsFor waitsFor = WaitsFor.ANSWERS;
   private int awaitedPartition;
-  private int ticksHeld; // while waiting for a partition
+  private int ticksWaited; // while waiting for a partition
 
   /**
-   * The error for the blocked publish if its deduplication key alone selected the unavailable
-   * partition; otherwise null.
+   * The error to report if the blocked publish times out waiting for its partition. Null unless the
+   * partition was chosen by a deduplication key.
    */
   private PartitionUnavailable unavailable;
 
-  private long collectedBytes; // bytes that the collectors will add to unansweredBytes
+  private long collectedBytes; // size of the publishes that are still in collectors
 
-  /** The event that the blocked command is waiting for. */
   private enum WaitsFor {
-    /** Waiting for the replies to earlier appends. */
+    /** The publish waits for the replies to earlier appends. */
     ANSWERS,
-    /** Waiting until the topic's publish limit allows it; see {@link Throttle#retryMillis}. */
+    /** The publish waits for the topic's rate limit; see {@link Throttle#retryMillis}. */
     LIMIT,
-    /** Waiting for the topic to open. */
+    /** The publish waits for its topic to open. */
     TOPIC,
-    /** Waiting for the only eligible partition to become available. Checked on every tick. */
+    /** The publish must go to one specific partition, and that partition is unavailable. */
     PARTITION
   }
 
@@ -150,12 +147,12 @@ final class Publishing {
     accept(command, false);
   }
 
-  private void accept(Publish command, boolean wasHeld) {
+  private void accept(Publish command, boolean isRetry) {
     if (command.options().partition() != ClientCommand.NO_PARTITION && isOutOfRange(command)) {
       throttle.release();
       return;
     }
-    Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, wasHeld);
+    Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, isRetry);
     if (verdict.kind() == Verdict.Kind.REJECT) {
       send(); // send earlier publishes first, or this rejection would fail them too
       reject(command, Reason.RATE_LIMITED, verdict.reason());
@@ -163,12 +160,12 @@ final class Publishing {
     }
     Collector collector = null;
     if (verdict.kind() == Verdict.Kind.WAIT) {
-      heldFor = WaitsFor.LIMIT;
+      waitsFor = WaitsFor.LIMIT;
     } else {
       collector = collector(command, verdict.kind() == Verdict.Kind.OVERFLOW);
     }
     if (collector == null) {
-      held = wasHeld ? command : command.copied();
+      blocked = isRetry ? command : command.copied();
       return;
     }
     int first = collector.count;
@@ -200,10 +197,7 @@ final class Publishing {
         + command.headers().sizeBytes();
   }
 
-  /**
-   * Queues the OK. It may include the ID of the first message (at index {@code first} in its
-   * append) and a warning that the partition key does not order these messages.
-   */
+  /** Queues the OK for a publish whose first message is at index {@code first} in its append. */
   private void answer(Publish command, Collector collector, int first) {
     ErrorCode failure = command.failure();
     if (command.traceId().isPresent() && !wantsIds) {
@@ -223,14 +217,10 @@ final class Publishing {
     }
   }
 
-  /**
-   * The collector for the publish. If the publish must wait, sets {@link #heldFor} and returns
-   * null.
-   */
+  /** The collector that turns this publish into an append; null if the publish must wait. */
   private Collector collector(Publish command, boolean isLow) {
     if (sender.hasFailed()) {
-      heldFor = WaitsFor.ANSWERS;
-      return null;
+      return waitFor(WaitsFor.ANSWERS);
     }
     TopicName name = command.topic();
     PublishOptions options = command.options();
@@ -245,29 +235,17 @@ final class Publishing {
     open = isPlain || options.once().isPresent() ? null : openFor(destination);
     if (open != null) {
       return open;
-    }
-    if (sender.isResending(destination)) {
-      heldFor = WaitsFor.ANSWERS;
-      return null;
-    }
-    if (topic == null) {
-      heldFor = WaitsFor.TOPIC;
+    } else if (sender.isResending(destination)) {
+      return waitFor(WaitsFor.ANSWERS);
+    } else if (topic == null) {
       sender.open(name);
-      return null;
+      return waitFor(WaitsFor.TOPIC);
     }
     PartitionRef partition = topic.partition(index, connection);
     if (partition == null) {
-      heldFor = WaitsFor.PARTITION;
-      awaitedPartition = index;
-      unavailable =
-          PartitionChoice.isByDedupKey(topic.spec(), options)
-              ? new PartitionUnavailable(index, topic.spec().partitions())
-              : null;
-      return null;
-    }
-    if (sender.hasMoved(destination, partition.actor())) {
-      heldFor = WaitsFor.ANSWERS;
-      return null;
+      return waitForPartition(topic.spec(), index, options);
+    } else if (sender.hasMoved(destination, partition.actor())) {
+      return waitFor(WaitsFor.ANSWERS);
     }
     if (!auth.equals(stats.auth())) {
       describeClient();
@@ -279,15 +257,27 @@ final class Publishing {
     return collector;
   }
 
+  /** Records why the publish must wait, and returns null in place of its collector. */
+  private Collector waitFor(WaitsFor event) {
+    waitsFor = event;
+    return null;
+  }
+
+  private Collector waitForPartition(TopicSpec topic, int index, PublishOptions options) {
+    awaitedPartition = index;
+    unavailable =
+        PartitionChoice.isByDedupKey(topic, options)
+            ? new PartitionUnavailable(index, topic.partitions())
+            : null;
+    return waitFor(WaitsFor.PARTITION);
+  }
+
   private int partitionFor(TopicSpec topic, PublishOptions options, boolean isLow) {
     int normal = PartitionChoice.forConnection(topic, options, clientId, connection);
     return PartitionChoice.withPriority(topic, normal, options.once().isPresent(), isLow);
   }
 
-  /**
-   * The topic's newest collector with this priority; null if there is none, or if it is for
-   * publishes with options.
-   */
+  /** The newest collector for this topic and priority; null if there is none or it has options. */
   private Collector openForPlain(TopicName topic, boolean isLow) {
     for (int n = collectors.size() - 1; n >= 0; n--) {
       Collector collector = collectors.get(n);
@@ -298,9 +288,7 @@ final class Publishing {
     return null;
   }
 
-  /**
-   * The destination's newest collector; null if there is none, or if it has a deduplication key.
-   */
+  /** The destination's newest collector; null if there is none or it has a deduplication key. */
   private Collector openFor(Destination destination) {
     for (int n = collectors.size() - 1; n >= 0; n--) {
       Collector collector = collectors.get(n);
@@ -346,15 +334,13 @@ final class Publishing {
 
   /** Estimated memory of all accepted publishes that have not been acknowledged. */
   long unansweredBytes() {
-    return sender.unansweredBytes() + collectedBytes + (held == null ? 0 : sizeBytes(held));
+    return sender.unansweredBytes() + collectedBytes + (blocked == null ? 0 : sizeBytes(blocked));
   }
 
   /**
-   * Whether so much data is unacknowledged that reading from the socket must pause. The window may
-   * grow only while the topic stays within its guaranteed minimum of the memory budget, so that it
-   * cannot slow down other topics.
-   *
-   * @param memory the memory account that this connection is charged to
+   * Whether so much data is unacknowledged that reading from the socket must pause. The limit may
+   * exceed its initial value only while the topic stays within its guaranteed share of memory, so
+   * that other topics are not slowed.
    */
   boolean isFull(ClientMemory memory) {
     long bytes = sender.unansweredBytes();
@@ -366,17 +352,15 @@ final class Publishing {
 
   /** Whether a command is blocked, in which case later commands must not be executed. */
   boolean isWaiting() {
-    return held != null;
+    return blocked != null;
   }
 
-  /** Whether the blocked command is waiting for its topic's rate limit. */
   boolean isThrottled() {
-    return held != null && heldFor == WaitsFor.LIMIT;
+    return blocked != null && waitsFor == WaitsFor.LIMIT;
   }
 
-  /** Whether the blocked command is waiting for its topic to open. */
   boolean awaitsTopic() {
-    return held != null && heldFor == WaitsFor.TOPIC;
+    return blocked != null && waitsFor == WaitsFor.TOPIC;
   }
 
   Throttle throttle() {
@@ -385,37 +369,34 @@ final class Publishing {
 
   /** Retries the blocked command and returns whether it succeeded. */
   boolean resume() {
-    if (held == null || heldFor == WaitsFor.TOPIC) {
+    if (blocked == null || waitsFor == WaitsFor.TOPIC) {
       return false;
     }
-    Publish command = held;
-    held = null;
+    Publish command = blocked;
+    blocked = null;
     accept(command, true);
     send();
-    ticksHeld = held == null ? 0 : ticksHeld;
-    return held == null;
+    ticksWaited = blocked == null ? 0 : ticksWaited;
+    return blocked == null;
   }
 
   /** Whether a publish is blocked or is waiting to be resent. */
   boolean hasUnsent() {
-    return held != null || sender.isWaiting();
+    return blocked != null || sender.isWaiting();
   }
 
-  /**
-   * Rejects the publishes that are blocked or waiting to be resent, because the client may have
-   * disconnected.
-   */
+  /** Rejects the publishes that are still waiting, because the client may have disconnected. */
   void discardUnsent() {
     BrokerException error = Cancellation.error();
     sender.failWaiting(error);
-    if (held != null) {
-      rejectHeld(error.getMessage());
+    if (blocked != null) {
+      rejectBlocked(error.getMessage());
     }
   }
 
   /** Drops the blocked command when the connection closes. */
   void ended() {
-    held = null;
+    blocked = null;
     throttle.release();
     sender.failWaiting(Cancellation.error());
   }
@@ -439,15 +420,15 @@ final class Publishing {
   void openFailed(TopicName topic, String reason) {
     unblock(topic);
     sender.openFailed(topic, BrokerException.notStored(reason));
-    if (held != null && held.topic().equals(topic)) {
-      rejectHeld(reason);
+    if (blocked != null && blocked.topic().equals(topic)) {
+      rejectBlocked(reason);
     }
   }
 
-  private void rejectHeld(String reason) {
-    reject(held, Reason.UNAVAILABLE, reason);
-    held = null;
-    ticksHeld = 0;
+  private void rejectBlocked(String reason) {
+    reject(blocked, Reason.UNAVAILABLE, reason);
+    blocked = null;
+    ticksWaited = 0;
     throttle.release();
   }
 
@@ -459,35 +440,31 @@ final class Publishing {
   }
 
   private void unblock(TopicName topic) {
-    if (held != null && held.topic().equals(topic) && heldFor == WaitsFor.TOPIC) {
-      heldFor = WaitsFor.ANSWERS;
+    if (blocked != null && blocked.topic().equals(topic) && waitsFor == WaitsFor.TOPIC) {
+      waitsFor = WaitsFor.ANSWERS;
     }
   }
 
-  /** Whether {@link #tick} must be called on the next tick. */
   boolean needsTick() {
-    return sender.needsTick() || (held != null && heldFor == WaitsFor.PARTITION);
+    return sender.needsTick() || (blocked != null && waitsFor == WaitsFor.PARTITION);
   }
 
-  /**
-   * Retries publishes that are waiting for a partition. Returns whether the blocked command has now
-   * been sent or rejected.
-   */
+  /** Retries publishes that wait for a partition. Returns whether later commands may now run. */
   boolean tick() {
     sender.tick();
-    if (held == null || heldFor != WaitsFor.PARTITION) {
+    if (blocked == null || waitsFor != WaitsFor.PARTITION) {
       return false;
     }
-    ticksHeld++;
-    if (!resume() && heldFor == WaitsFor.PARTITION) {
-      Optional<String> reason = directory.unavailableReason(held.topic(), awaitedPartition);
+    ticksWaited++;
+    if (!resume() && waitsFor == WaitsFor.PARTITION) {
+      Optional<String> reason = directory.unavailableReason(blocked.topic(), awaitedPartition);
       if (reason.isPresent()) {
-        rejectHeld((unavailable == null ? "" : unavailable + ": ") + reason.get());
-      } else if (unavailable != null && ticksHeld >= UNAVAILABLE_TICKS_MAX) {
-        rejectHeld(unavailable.toString());
+        rejectBlocked((unavailable == null ? "" : unavailable + ": ") + reason.get());
+      } else if (unavailable != null && ticksWaited >= UNAVAILABLE_TICKS_MAX) {
+        rejectBlocked(unavailable.toString());
       }
     }
-    return held == null;
+    return blocked == null;
   }
 
   /**

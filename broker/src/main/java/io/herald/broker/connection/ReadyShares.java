@@ -38,8 +38,7 @@ public final class ReadyShares {
   private static final int TIMEOUT_TICKS = 100;
 
   /**
-   * Ticks of silence after which a partition is asked for its in-flight count, because its messages
-   * may have timed out.
+   * Ticks of silence before a partition's in-flight count is polled, to detect message timeouts.
    */
   private static final int QUIET_TICKS = 10;
 
@@ -50,11 +49,10 @@ public final class ReadyShares {
   private boolean isOneRequest;
   private boolean isUneven; // shares currently favor the busy partitions
   private int expected; // the number of partitions that should have joined
-  private int graceTicks; // how much longer the overflow waits for the others to join
+  private int graceTicks; // ticks left for the overflow partition to wait for others to join
   private int readyCount;
   private int first; // index of the partition served first if RDY is too low for all
 
-  /** Sends ready counts to channels. */
   @FunctionalInterface
   public interface Output {
     /** Sends a ready count to a partition. If a reply is requested, {@link #readySet} follows. */
@@ -71,7 +69,7 @@ public final class ReadyShares {
     int usedBefore; // the value of used in the previous tick
     int unanswered;
     int quietTicks; // ticks since the last query to or reply from the partition
-    boolean isAsked; // a reply was requested; only then is a backlog reported
+    boolean isAsked; // RDY was sent with a request to report any backlog
     boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity
     boolean isSettled; // a FIN, REQ or TOUCH was sent since the last query
@@ -88,10 +86,7 @@ public final class ReadyShares {
       return wants && inFlight >= given;
     }
 
-    /**
-     * Whether to ask this partition for its in-flight count, because FINs or REQs may have freed a
-     * part of the ready count that another partition could use.
-     */
+    /** Whether FINs or REQs may have freed RDY in this partition that another one needs. */
     boolean mayHaveFreed(int starvedCount) {
       return isSettled && unanswered == 0 && (isDraining() || starvedCount > (isStarved() ? 1 : 0));
     }
@@ -108,7 +103,7 @@ public final class ReadyShares {
   /** Adds a partition, which has no ready count yet. */
   public void join(int partition) {
     if (partition == MessageId.OVERFLOW_PARTITION) {
-      for (Share share : shares) { // query again: a lone partition's replies were ignored
+      for (Share share : shares) { // replies were ignored while there was only one partition
         share.isAsked = false;
         share.isKnown = false;
       }
@@ -132,10 +127,7 @@ public final class ReadyShares {
     }
   }
 
-  /**
-   * Sets the number of partitions, including the overflow. If the overflow joins first, it waits up
-   * to a second for the other partitions, because they may have a backlog.
-   */
+  /** Sets the number of partitions. The overflow partition waits up to 1 s for the rest to join. */
   void expect(int partitions) {
     expected = partitions;
   }
@@ -146,10 +138,8 @@ public final class ReadyShares {
   }
 
   /**
-   * Sets the ready count of a consumer that makes a single request, which cannot wait for its
-   * shares to grow.
-   *
-   * @param overflowCount the number of messages that the overflow is guaranteed
+   * Sets the ready count for a single HTTP poll, which cannot wait for a partition's share of RDY
+   * to ramp up. The overflow partition is guaranteed {@code overflowCount} messages.
    */
   public void request(int count, int overflowCount) {
     isOneRequest = true;
@@ -157,12 +147,10 @@ public final class ReadyShares {
     ready(count);
   }
 
-  /** Whether the ready count is above 0. */
   boolean isReady() {
     return readyCount > 0;
   }
 
-  /** Handles RDY. */
   public void ready(int count) {
     if (isReady() != (count > 0)) { // RDY changes to or from 0; notify every partition
       shares.forEach(share -> share.isAsked = false);
@@ -206,21 +194,14 @@ public final class ReadyShares {
     }
   }
 
-  /**
-   * Resends a partition's ready count, so that it replies once it has executed all earlier
-   * commands.
-   */
+  /** Resends a partition's RDY, so that it replies once it has executed all earlier commands. */
   void requestAnswer(int partition) {
     Share share = find(partition);
     sendReady(share, share.given);
     share.isAsked = !isSingle(); // with a single partition, the reply is ignored
   }
 
-  /**
-   * Handles a channel's reply.
-   *
-   * @param moreWaits whether more messages are waiting for capacity
-   */
+  /** Handles a channel's reply to RDY; {@code moreWaits} says whether it has a backlog. */
   public void readySet(int partition, int inFlight, boolean moreWaits) {
     Share share = find(partition);
     if (share == null || share.unanswered == 0) {
@@ -232,7 +213,7 @@ public final class ReadyShares {
       return; // stale: a newer ready count has been sent
     }
     if (share.wants && !moreWaits && share.target > 0 && !share.equals(overflow)) {
-      first = (shares.indexOf(share) + 1) % normalCount(); // no backlog left; serve the next
+      first = (shares.indexOf(share) + 1) % normalCount(); // the next partition takes its turn
     }
     share.isKnown = true;
     share.wants = moreWaits;
@@ -242,7 +223,7 @@ public final class ReadyShares {
     if (starvedCount() > 0) {
       rebalance();
     } else {
-      apply(); // leave evening out the shares to the next tick, to prevent flapping
+      apply(); // the next tick evens out RDY; doing so now would make it oscillate
     }
   }
 
@@ -251,14 +232,13 @@ public final class ReadyShares {
     Share share = find(partition);
     if (share != null && !share.wants) {
       share.wants = true;
-      share.isSettled = true; // assume its share is in use; the next query verifies that
+      share.isSettled = true; // assume that its RDY is used up, until it replies again
       share.inFlight = Math.max(share.inFlight, share.given);
       share.used = Math.max(share.used, Math.max(1, share.given));
       rebalance();
     }
   }
 
-  /** Whether {@link #tick} must be called on the next tick. */
   public boolean needsTick() {
     return !isSingle() && readyCount > 0 && (isUneven || isShort());
   }
@@ -292,9 +272,7 @@ public final class ReadyShares {
     shares.forEach(share -> askAgain(share, isAnyStarved));
   }
 
-  /**
-   * Moves the first partition that has a backlog but no ready count to the front of the rotation.
-   */
+  /** Finds a partition that has a backlog but no RDY, and moves it to the front of the rotation. */
   private void rotate() {
     for (int n = 0; n < normalCount(); n++) {
       if (at(n).wants && at(n).given == 0) {
@@ -304,7 +282,7 @@ public final class ReadyShares {
     }
   }
 
-  /** Queries a partition's state if it may have changed. */
+  /** Asks a partition for its in-flight count and backlog if they may have changed. */
   private void askAgain(Share share, boolean isAnyStarved) {
     share.quietTicks++;
     if (share.unanswered > 0 && share.quietTicks < TIMEOUT_TICKS) {
@@ -338,8 +316,8 @@ public final class ReadyShares {
   }
 
   /**
-   * Whether a normal-priority partition may have a backlog. A partition that uses none of its share
-   * does not count; its backlog may match only another consumer's filter, for example.
+   * Whether a normal-priority partition may have a backlog. One that has RDY but delivers nothing
+   * does not count: its backlog may match only another consumer's filter, for example.
    */
   private boolean hasNormalBacklog() {
     for (int n = 0; n < normalCount(); n++) {
@@ -363,11 +341,11 @@ public final class ReadyShares {
     }
     rest = shareAmongBusy(count, rest);
     isUneven = rest < readyCount || count < shares.size();
-    for (int n = 0; n < shares.size() && isUneven; n++) { // cover messages already in flight
+    for (int n = 0; n < shares.size() && isUneven; n++) { // reserve RDY for in-flight messages
       Share share = at(n);
-      int held = Math.min(rest, Math.max(0, share.inFlight - share.target));
-      share.target += n < count ? held : 0;
-      rest -= held;
+      int covered = Math.min(rest, Math.max(0, share.inFlight - share.target));
+      share.target += n < count ? covered : 0;
+      rest -= covered;
     }
     for (int n = 0; n < count; n++) {
       at(n).target += rest / count + (n < rest % count ? 1 : 0);
@@ -376,8 +354,9 @@ public final class ReadyShares {
   }
 
   /**
-   * Gives equal targets to the busy partitions among the first {@code count}, but no more than each
-   * needs. Returns the ready count that is left over.
+   * Divides the available RDY equally among the partitions that have a backlog. Considers only the
+   * first {@code count} partitions, and gives none more than it can use. Returns the unassigned
+   * RDY.
    */
   private int shareAmongBusy(int count, int available) {
     int takers = 0;

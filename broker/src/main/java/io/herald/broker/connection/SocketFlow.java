@@ -69,15 +69,14 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   private static final int RECEIVE_BYTES_INITIAL = 2 * 1024;
   private static final int RECEIVE_BYTES_SHORT = 4 * 1024;
 
-  /** The maximum size of one socket read. */
   static final int RECEIVE_BYTES_MAX = 256 * 1024;
 
-  /** How long a peer may take to read the last frames. */
+  /** How long a closing connection waits for the client to read the remaining output. */
   private static final long LINGER_MILLIS = 5000;
 
   /**
-   * Time for the client to switch to compression after the last uncompressed bytes. The greeting
-   * (the first compressed OK) is delayed this long unless either side sends something first.
+   * How long to delay the OK that confirms compression, so that the client can enable
+   * decompression. Any other output ends the delay.
    */
   private static final long SWITCH_MILLIS = 10;
 
@@ -109,10 +108,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     return new Logic();
   }
 
-  /**
-   * Keeps reading from the socket until the next pull, to detect the end of the input. Call this on
-   * the event loop.
-   */
+  /** Keeps reading until the next pull, to detect the end of the input. Call on the event loop. */
   Input readAhead() {
     Input input = Input.of(bridge.inputEnded || !channel.isActive(), bridge.arrivedBytes, memory);
     bridge.isReadingAhead = input == Input.OPEN && !bridge.isStopped;
@@ -137,9 +133,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   /**
-   * Limits the size of read buffers. While client memory is at least half full, reads are small,
-   * because many clients may have to wait. Otherwise, the size shrinks as the connection budget
-   * fills up, because with io_uring even an idle connection pins a read buffer.
+   * Limits the size of read buffers. Buffers are small while at least half of the client memory is
+   * in use, because many clients may then have to wait. Buffers also shrink as connections use up
+   * their memory budget, because with io_uring even an idle connection pins a read buffer.
    */
   private static final class LowMemoryHandle extends DelegatingHandle implements ExtendedHandle {
     private final ExtendedHandle usual;
@@ -179,10 +175,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     private boolean arrivalAnnounced;
 
     /**
-     * Whether the first compressed OK is being delayed until the client has switched to
-     * compression. Some clients would otherwise read it together with the uncompressed reply.
+     * Whether the OK that confirms compression is being delayed. If it directly followed the
+     * uncompressed IDENTIFY reply, some clients would read it before they enable decompression.
      */
-    private boolean isGreetingHeld;
+    private boolean isGreetingDelayed;
 
     Logic() {
       super(shape());
@@ -232,10 +228,10 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
         if (layer.awaitsClient()) {
           before = channel.write(Unpooled.wrappedBuffer(GREETING));
         } else {
-          isGreetingHeld = true;
+          isGreetingDelayed = true;
         }
       }
-      if (isGreetingHeld) {
+      if (isGreetingDelayed) {
         before.addListener(
             sent -> channel.eventLoop().schedule(this::greet, SWITCH_MILLIS, MILLISECONDS));
       }
@@ -246,8 +242,8 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     }
 
     private void greet() {
-      if (isGreetingHeld) {
-        isGreetingHeld = false;
+      if (isGreetingDelayed) {
+        isGreetingDelayed = false;
         channel.write(Unpooled.wrappedBuffer(GREETING), channel.voidPromise());
         planFlush();
       }
@@ -336,9 +332,9 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
   }
 
   /**
-   * Receives Netty callbacks, which may enter the stage only through its mailbox. Input can arrive
-   * before the stage runs or without being requested: one read can return several TLS records, and
-   * when a client hangs up, io_uring reads everything that it sent.
+   * Receives Netty callbacks and passes them to the stream stage through its mailbox. Buffers input
+   * that arrives before the stage has started or asked for it. One read can return several TLS
+   * records, and io_uring reads all remaining input when a client disconnects.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // the result of closing does not matter
   private final class Bridge extends ChannelInboundHandlerAdapter {
@@ -496,9 +492,7 @@ final class SocketFlow extends GraphStage<FlowShape<SocketFlow.Output, ByteBuf>>
     }
   }
 
-  /**
-   * Discards anything that a client sends after the last response, until it closes the connection.
-   */
+  /** Discards what a client sends after the last response, until it closes the connection. */
   @SuppressWarnings("FutureReturnValueIgnored") // the result of closing does not matter
   private static final class Discarding extends ChannelInboundHandlerAdapter {
     @Override

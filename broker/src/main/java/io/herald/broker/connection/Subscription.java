@@ -50,7 +50,7 @@ import java.util.function.IntPredicate;
  * #isFull}). A channel's reply to a ready count acknowledges all earlier commands.
  */
 public final class Subscription {
-  /** Maximum number of retries by {@link #startAgain}. */
+  /** The maximum number of retries of a SUB whose ephemeral topic is being deleted. */
   private static final int RESTARTS_MAX = 5;
 
   private static final Duration TICK = Duration.ofMillis(100);
@@ -58,28 +58,25 @@ public final class Subscription {
   /** The delay before retrying a rejected subscription. */
   private static final Backoff RETRY = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(4));
 
-  /**
-   * How often a rejected subscription is retried without backoff after a partition has moved,
-   * because most moves take less than a second.
-   */
+  /** Most partition moves take under a second, so this many resubscriptions skip the backoff. */
   private static final int QUICK_RETRIES = 10;
 
   /** The time after which an unconfirmed subscription is considered lost and retried. */
   private static final Backoff TIMEOUT =
       new Backoff(Duration.ofSeconds(10), Duration.ofSeconds(40));
 
-  /** Estimated memory of an empty settlement in a channel's mailbox. */
+  /** Estimated memory of an empty batch of commands in a channel's mailbox. */
   private static final int SETTLEMENT_BYTES = 256;
 
   /** Estimated memory of one command, including a possible error reply. */
   private static final int COMMAND_BYTES = 64;
 
-  /** An acknowledgment is requested from the channels after this many bytes of settlements. */
+  /** After sending this many bytes of commands, the connection requests an acknowledgment. */
   private static final int UNREQUESTED_BYTES_MAX = 256 << 10;
 
   /**
-   * Maximum size of unacknowledged commands. Allows 2,500 individual FINs to a temporarily
-   * unreachable partition.
+   * The socket is not read while more command bytes than this are unacknowledged. The limit allows
+   * 2,500 unbatched FINs to an unreachable partition.
    */
   private static final int UNACKNOWLEDGED_BYTES_MAX = 5 * UNREQUESTED_BYTES_MAX;
 
@@ -92,17 +89,17 @@ public final class Subscription {
   private final Consumer<ActorRef<?>> watch;
   private final ReadyShares shares = new ReadyShares(this::ready);
   private final Deque<Run> unwritten = new ArrayDeque<>();
-  private Link[] links = new Link[2]; // indexed by slotOf
+  private Link[] links = new Link[2]; // see indexOf
   private int linkCount;
   private int unsubscribed; // number of partitions that are waiting to be resubscribed
   private int retryInTicks; // 0 = nothing to retry
-  private int quickRetries; // retries without backoff left since the last partition move
-  private int slowRetries; // retries with backoff since all partitions were subscribed
+  private int quickRetries; // remaining retries that skip the backoff; reset when a partition moves
+  private int slowRetries; // the backoff step; reset once every partition is subscribed
   private int restarts;
   private boolean isStopped;
-  private int nextReadyCount = NO_READY_COUNT; // the last RDY of the current chunk
+  private int nextReadyCount = NO_READY_COUNT; // the latest RDY, until send() applies it
   private long unacknowledgedBytes; // total across all links
-  private long unrequestedBytes; // unacknowledged, with no acknowledgment requested yet
+  private long unrequestedBytes; // command bytes for which no acknowledgment was requested yet
 
   /** One partition's channel. */
   private static final class Link {
@@ -115,7 +112,7 @@ public final class Subscription {
     ActorRef<ChannelProtocol.Command> gone;
 
     Settlement settlement = new Settlement();
-    boolean isSettling; // whether the settlement has more than a ready count
+    boolean isSettling; // whether the settlement contains a FIN, REQ or TOUCH
     long writtenBytes; // bytes written to the socket but not yet reported to the channel
     long unrequestedBytes; // size of the commands since the last acknowledgment request
 
@@ -138,10 +135,7 @@ public final class Subscription {
     }
   }
 
-  /**
-   * Creates a subscription. The caller must call {@link #terminated} when a channel passed to
-   * {@code watch} stops.
-   */
+  /** The caller must call {@link #terminated} when a channel passed to {@code watch} stops. */
   Subscription(
       ConnectionContext context,
       Sub sub,
@@ -183,12 +177,9 @@ public final class Subscription {
     }
   }
 
-  /**
-   * A partition's index in {@code links}. The overflow has a high partition number, so it is mapped
-   * to 0 to keep the array short.
-   */
-  private static int slotOf(int index) {
-    return index == MessageId.OVERFLOW_PARTITION ? 0 : index + 1;
+  /** A partition's index in {@code links}. The overflow partition has index 0. */
+  private static int indexOf(int partition) {
+    return partition == MessageId.OVERFLOW_PARTITION ? 0 : partition + 1;
   }
 
   /** The number of partitions that the client consumes or is subscribing to. */
@@ -197,12 +188,12 @@ public final class Subscription {
   }
 
   private void link(int partition, ActorRef<ChannelProtocol.Command> channel) {
-    int slot = slotOf(partition);
-    if (slot >= links.length) {
-      links = Arrays.copyOf(links, Math.max(slot + 1, 2 * links.length));
+    int index = indexOf(partition);
+    if (index >= links.length) {
+      links = Arrays.copyOf(links, Math.max(index + 1, 2 * links.length));
     }
-    linkCount += links[slot] == null ? 1 : 0;
-    links[slot] = new Link(partition, channel);
+    linkCount += links[index] == null ? 1 : 0;
+    links[index] = new Link(partition, channel);
   }
 
   private static boolean isRemote(ActorRef<?> actor) {
@@ -236,11 +227,7 @@ public final class Subscription {
     return unacknowledgedBytes;
   }
 
-  /**
-   * Whether to ask the channels to acknowledge the commands sent so far. Above this size,
-   * unacknowledged commands are charged to {@link ClientMemory}, even if they were already
-   * executed.
-   */
+  /** Whether the sent commands use enough memory to be worth requesting an acknowledgment. */
   private boolean needsAnswers() {
     return unrequestedBytes >= ClientMemory.SMALL_BYTES;
   }
@@ -260,7 +247,7 @@ public final class Subscription {
     unacknowledgedBytes += bytes;
   }
 
-  /** Handles a reply after the connection has closed. */
+  /** Handles a channel's acknowledgment that arrives after the connection has closed. */
   void acknowledged(int partition) {
     acknowledged(link(partition));
   }
@@ -300,9 +287,7 @@ public final class Subscription {
     outbound.reply(FrameEncoder.error(error));
   }
 
-  /**
-   * A channel has moved to another node or failed, possibly before it confirmed the subscription.
-   */
+  /** Resubscribes after a channel has moved or failed, possibly before it confirmed the SUB. */
   private void moved(int partition, ActorRef<ChannelProtocol.Command> channel) {
     Link link = link(partition);
     if (link == null || (link.channel == null && !channel.equals(link.gone))) {
@@ -341,10 +326,8 @@ public final class Subscription {
   }
 
   /**
-   * Retries a SUB that raced with the deletion of an ephemeral topic after its last consumer left.
-   * The retry re-creates the topic.
-   *
-   * @return false if the client must be rejected instead
+   * Retries a SUB that raced with the deletion of an ephemeral topic, and so re-creates the topic.
+   * Returns false if the client must be rejected instead.
    */
   boolean startAgain() {
     if (!sub.topic().isEphemeral() || restarts == RESTARTS_MAX) {
@@ -414,14 +397,11 @@ public final class Subscription {
   }
 
   private Link link(int partition) {
-    int slot = slotOf(partition);
-    return slot < links.length ? links[slot] : null;
+    int index = indexOf(partition);
+    return index < links.length ? links[index] : null;
   }
 
-  /**
-   * Handles RDY. Only the last RDY in a chunk of input is applied, because applying one sends a
-   * message to every partition.
-   */
+  /** Handles RDY. If several RDY commands are read together, only the last one is applied. */
   void ready(int count) {
     nextReadyCount = count;
   }
@@ -463,9 +443,7 @@ public final class Subscription {
     consumer.stats().delivered(count);
   }
 
-  /**
-   * Reports written bytes to the channels, which pause delivery when too many bytes are unwritten.
-   */
+  /** Reports written bytes to the channels, which pause delivery if too many are unwritten. */
   void written() {
     accountWritten();
     for (Link link : links) {
@@ -475,10 +453,7 @@ public final class Subscription {
     }
   }
 
-  /**
-   * Attributes written bytes to partitions, relying on messages being written in the order of
-   * {@link #unwritten}.
-   */
+  /** Attributes the bytes written to the socket to their partitions, in the order of delivery. */
   private void accountWritten() {
     long bytes = outbound.takeMessageBytesWritten();
     while (bytes > 0) {
@@ -493,7 +468,6 @@ public final class Subscription {
     }
   }
 
-  /** Whether {@link #tick} must be called on the next tick. */
   boolean needsTick() {
     return retryInTicks > 0 || shares.needsTick() || needsAnswers();
   }
@@ -535,7 +509,9 @@ public final class Subscription {
     }
   }
 
-  /** Sends a settlement. The channel takes ownership of it, so later commands need a new one. */
+  /**
+   * Sends the batch of commands to the channel, which takes ownership of it, and starts a new one.
+   */
   private void sendSettlement(Link link) {
     accountWritten();
     if (link.channel != null) {

@@ -57,10 +57,7 @@ public final class TcpListener {
     return unbound;
   }
 
-  /**
-   * Starts listening. Port 0 selects a free port. Fails if the address is in use. A stale Unix
-   * socket left by a crashed node is replaced.
-   */
+  /** Starts listening; see {@link Listening#start}. */
   public static CompletionStage<TcpListener> bind(
       ActorSystem<?> system, EventLoops loops, SocketAddress address, ConnectionContext context) {
     Materializer materializer = SystemMaterializer.get(system).materializer();
@@ -101,10 +98,8 @@ public final class TcpListener {
   }
 
   /**
-   * The effective connection limit. If connections exhausted the process's open file limit, clients
-   * could not be sent an error, and the store could not open its files.
-   *
-   * @param configured 0 = no limit
+   * The configured connection limit (0 = none), capped by the open file limit. Without free file
+   * descriptors, clients could not be sent an error, and the store could not open its files.
    */
   private static int connectionsMax(int configured) {
     int possible = OpenFileLimit.ofThisProcess().connectionsMax();
@@ -123,9 +118,7 @@ public final class TcpListener {
     return true;
   }
 
-  /**
-   * Reserves a connection's memory. If none is available, the connection is closed with an error.
-   */
+  /** Reserves a connection's memory, or closes the connection with an error if there is none. */
   private static boolean fits(
       Channel socket, PendingConnections pending, ConnectionContext context) {
     HeapBudget budget = ConnectionMemory.UNASSIGNED;
@@ -139,7 +132,7 @@ public final class TcpListener {
                 Reason.MEMORY,
                 "",
                 NetUtil.toSocketAddressString(Listening.peer(socket)),
-                "the memory budget for connections is exhausted; raise" + " HERALD_HEAP");
+                "the memory budget for connections is exhausted; raise HERALD_HEAP");
         reject(socket, Reason.MEMORY);
         return false;
       }
@@ -148,15 +141,12 @@ public final class TcpListener {
     return true;
   }
 
-  /**
-   * Releases the memory reserved by {@link #fits}. The stream and its socket may close in either
-   * order.
-   */
+  /** Releases a stopped connection's memory once its socket has closed too. */
   private static void releaseWhenClosed(Channel socket) {
     socket.closeFuture().addListener(closed -> ConnectionMemory.UNASSIGNED.add(-CONNECTION_BYTES));
   }
 
-  /** Evicts a connection that has not sent a command, to free a slot for a new one. */
+  /** Closes a connection that has not sent a command, to make room for a new one. */
   private static void evict(Channel socket, ConnectionContext context) {
     context
         .stats()
@@ -166,20 +156,22 @@ public final class TcpListener {
             Reason.CONNECTION_LIMIT,
             "",
             NetUtil.toSocketAddressString(Listening.peer(socket)),
-            "sent no command yet, and all connections are in use (--max-connections)");
+            "closed before its first command, because --max-connections was reached");
     reject(socket, Reason.CONNECTION_LIMIT);
   }
 
-  @SuppressWarnings("FutureReturnValueIgnored") // closed whether or not the error arrives
+  @SuppressWarnings("FutureReturnValueIgnored") // the socket is closed even if the write fails
   private static void reject(Channel socket, Reason reason) {
     byte[] frame = FrameEncoder.error(ErrorCode.E_TOO_MANY_CONNECTIONS + " " + words(reason));
     socket.writeAndFlush(Unpooled.wrappedBuffer(frame)).addListener(ChannelFutureListener.CLOSE);
   }
 
   private static String words(Reason reason) {
-    return reason == Reason.ADDRESS_LIMIT
-        ? "too many connections from this address"
-        : reason == Reason.MEMORY ? ConnectionMemory.SHORTAGE : "too many connections";
+    return switch (reason) {
+      case ADDRESS_LIMIT -> "too many connections from this address";
+      case MEMORY -> ConnectionMemory.SHORTAGE;
+      default -> "too many connections";
+    };
   }
 
   private static RunnableGraph<akka.NotUsed> stream(

@@ -1,8 +1,8 @@
 package io.herald.broker.connection;
 
 import io.herald.broker.limit.Demand;
-import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.limit.Waiting;
 import io.herald.broker.publish.PublishAdmission;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
@@ -19,40 +19,39 @@ final class Throttle {
   /** A delayed publish is checked against the current limit at least this often, plus jitter. */
   private static final long RETRY_MILLIS_MAX = 100;
 
-  /** Without jitter, the same connection would always be the first to ask for new tokens. */
+  /** Randomizes retries, so that the same connection is not always the first to retry. */
   private static final long JITTER_MILLIS = 50;
 
   /**
-   * The maximum delay of a new connection's first publish. While a rate limit is exhausted, a new
-   * connection gets no burst allowance: its first publish waits until the connection's share of the
-   * rate covers it. This keeps a client that reconnects in a tight loop from storing duplicates.
+   * The maximum delay of a new connection's first publish while the topic is at its rate limit. The
+   * delay keeps a client that reconnects and resends in a tight loop from storing many duplicates.
    */
   private static final long TURN_MILLIS_MAX = 250;
 
   private final PublishAdmission admission;
-  private HeapBudget heldBudget; // budget view for the topic of the last delayed publish
+  private HeapBudget delayBudget; // the budget of the last delayed publish's topic
 
   private boolean isStopping;
-  private boolean isNew = true; // no limit has been applied to the connection yet
-  private long turnMillis; // delay of the connection's first publish; 0 once it has ended
+  private boolean isNew = true; // no rate limit has been applied to this connection yet
+  private long turnMillis; // how long a new connection's first publish waits; 0 afterward
 
-  /** The verdict on the latest publish; null if no limit has been applied to it. */
+  /** The rate limiter's decision on the latest publish; null if its topic has no limit. */
   private Verdict verdict;
 
-  private Demand held; // the delayed publish's demand, cached on the first retry; else null
-  private long heldBytes; // charged to heldBudget
-  private int inputBytes; // the part of heldBytes for input buffered behind the publish
+  private Demand delayed; // the delayed publish's size; null until its first retry
+  private long chargedBytes; // memory used by the delayed publish
+  private int inputBytes; // the part of chargedBytes for input buffered behind the publish
 
   Throttle(PublishAdmission admission, ClientMemory memory) {
     this.admission = admission;
-    this.heldBudget = memory.throttled();
+    this.delayBudget = memory.throttled();
   }
 
   /**
    * Applies the topic's rate limit to a publish.
    *
-   * @param isRetry whether the previous call was for the same publish (the command may be a copy).
-   *     A publish is counted only once, even if it waits for something else afterward
+   * @param isRetry whether the previous call was for the same publish, which must not be counted
+   *     against the limit twice
    */
   Verdict check(Publish command, boolean isRetry) {
     boolean wasWaiting = isRetry && verdict != null && verdict.kind() == Verdict.Kind.WAIT;
@@ -64,9 +63,11 @@ final class Throttle {
       verdict = null;
       return admitWithoutLimit(command);
     }
-    held = wasWaiting && held == null ? demand(command) : held;
-    Waiting waiting =
-        !wasWaiting ? canHold(command) : turnMillis > 0 ? Waiting.POSSIBLE : Waiting.BEGUN;
+    delayed = wasWaiting && delayed == null ? demand(command) : delayed;
+    Waiting waiting = wasWaiting ? Waiting.BEGUN : canDelay(command);
+    if (wasWaiting && turnMillis > 0) {
+      waiting = Waiting.POSSIBLE; // the limiter has not seen this publish yet
+    }
     turnMillis =
         isNew && waiting == Waiting.POSSIBLE
             ? Math.min(TURN_MILLIS_MAX, admission.turnMillis(command.topic(), demand(command)))
@@ -75,14 +76,14 @@ final class Throttle {
     verdict =
         turnMillis > 0
             ? new Verdict(Verdict.Kind.WAIT, turnMillis, "")
-            : admission.admit(command.topic(), wasWaiting ? held : demand(command), waiting);
+            : admission.admit(command.topic(), wasWaiting ? delayed : demand(command), waiting);
     verdict = isStopping && verdict.kind() == Verdict.Kind.WAIT ? Verdict.ADMIT : verdict;
     if (verdict.kind() != Verdict.Kind.WAIT) {
       release();
     } else if (!wasWaiting) {
-      heldBudget = heldBudget.of(command.topic());
-      heldBytes = heapBytes(command);
-      heldBudget.add(heldBytes);
+      delayBudget = delayBudget.of(command.topic());
+      chargedBytes = heapBytes(command);
+      delayBudget.add(chargedBytes);
     }
     return verdict;
   }
@@ -100,15 +101,12 @@ final class Throttle {
         sizes -> command.forEachBody((array, from, length) -> sizes.accept(length)));
   }
 
-  /**
-   * Whether there is memory to delay this publish. Delayed publishes may use only part of the
-   * client memory, or they would block other topics.
-   */
-  private Waiting canHold(Publish command) {
-    long used = heldBudget.bytes();
+  /** Whether the memory budget for delayed publishes has room for this one. */
+  private Waiting canDelay(Publish command) {
+    long used = delayBudget.bytes();
     return used == 0
-            || used + heapBytes(command) <= heldBudget.bytesMax()
-            || heldBudget.of(command.topic()).fits(heapBytes(command))
+            || used + heapBytes(command) <= delayBudget.bytesMax()
+            || delayBudget.of(command.topic()).fits(heapBytes(command))
         ? Waiting.POSSIBLE
         : Waiting.IMPOSSIBLE;
   }
@@ -118,9 +116,9 @@ final class Throttle {
   }
 
   /** Charges the input that is buffered behind the delayed publish to the memory budget. */
-  void holdInput(int bytes) {
-    heldBudget.add((long) bytes - inputBytes);
-    heldBytes += (long) bytes - inputBytes;
+  void chargeInput(int bytes) {
+    delayBudget.add((long) bytes - inputBytes);
+    chargedBytes += (long) bytes - inputBytes;
     inputBytes = bytes;
   }
 
@@ -140,11 +138,11 @@ final class Throttle {
 
   /** Releases the memory charged for the delayed publish, if there is one. */
   void release() {
-    if (heldBytes > 0) {
-      heldBudget.add(-heldBytes);
-      heldBytes = 0;
+    if (chargedBytes > 0) {
+      delayBudget.add(-chargedBytes);
+      chargedBytes = 0;
       inputBytes = 0;
-      held = null;
+      delayed = null;
     }
   }
 }

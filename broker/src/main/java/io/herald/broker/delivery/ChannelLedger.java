@@ -10,9 +10,9 @@ import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.Counters;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
@@ -25,12 +25,10 @@ import java.util.stream.LongStream;
 
 /**
  * Makes all delivery decisions for one channel in one partition: which consumer gets which message,
- * and which messages are in flight, waiting or finished. It also tracks which changes must be
- * stored.
+ * which messages are in flight, waiting or finished, and which changes must be stored.
  *
- * <p>Not thread-safe. It has no clock; callers pass the wall-clock time in milliseconds, which
- * should not go backwards. It works with offsets, not message bodies. The package description shows
- * the states of a message.
+ * <p>Not thread-safe. It works with offsets, not message bodies, and callers pass the wall-clock
+ * time, which should not go backward. The package description shows the states of a message.
  */
 public final class ChannelLedger {
   /** The maximum attempt count, because the protocol field is an unsigned 16-bit integer. */
@@ -39,18 +37,12 @@ public final class ChannelLedger {
   /** Minimum time between timeout checks, each of which scans the unfinished messages. */
   static final long SCAN_GAP_MILLIS = 20;
 
-  /**
-   * Heap size of an unfinished message in the stored cursor, which exists in two versions during a
-   * flush.
-   */
+  /** Heap bytes per unfinished message in the cursor. A flush needs two copies of the cursor. */
   private static final int STORED_MESSAGE_BYTES = 48;
 
   private static final int CANCELLED_BYTES = 96;
 
-  /**
-   * The filters of the consumers. Each distinct filter has a number from 0 to 62; 0 stands for
-   * consumers without one.
-   */
+  /** The consumers' message filters, numbered from 1 to 62. Number 0 stands for "no filter". */
   @FunctionalInterface
   public interface Filters {
     /** All filters, as a bit mask. */
@@ -58,14 +50,10 @@ public final class ChannelLedger {
 
     Filters NONE = offset -> ALL;
 
-    /**
-     * The filters that the message passes, as a bit mask. Called only for a message that is being
-     * offered or redelivered.
-     */
+    /** A bit mask of the filters that match a message that is being offered or redelivered. */
     long passed(long offset);
   }
 
-  /** Receives deliveries of new messages. */
   @FunctionalInterface
   public interface DeliverySink {
     /** Delivers {@code count} consecutive messages to a consumer, all with attempt 1. */
@@ -84,16 +72,12 @@ public final class ChannelLedger {
   public interface MessageObserver {
     long NO_CONSUMER = 0;
 
-    /**
-     * Receives an event for a message.
-     *
-     * @param consumer the consumer that had the message in flight, or {@link #NO_CONSUMER}
-     */
+    /** Receives an event; {@code consumer} is {@link #NO_CONSUMER} if none is involved. */
     void onEvent(MessageEvent what, long offset, long consumer, int attempts);
   }
 
   final Limits limits;
-  final UnfinishedMessages messages; // also read by LedgerView and LedgerCounts
+  final UnfinishedMessages messages;
   final Redeliveries redeliveries;
   final CursorChanges changes;
   final Dispatcher dispatcher;
@@ -111,10 +95,7 @@ public final class ChannelLedger {
     this(limits, recovered, random, Order.NONE);
   }
 
-  /**
-   * Creates a ledger from a stored cursor. Messages that were read but not finished are
-   * redelivered.
-   */
+  /** Recovers a ledger from a stored cursor. Unfinished messages will be redelivered. */
   public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random, Order rule) {
     this.limits = limits;
     recoveredCounters = recovered.counters();
@@ -157,29 +138,24 @@ public final class ChannelLedger {
   }
 
   /**
-   * Starts the round-robin at a different consumer in each partition. Otherwise, consecutive
-   * messages in different partitions would all go to the same consumer. Call this after adding a
-   * connection.
+   * Starts the round-robin at a different consumer in each partition, so that the partitions do not
+   * all deliver to the same consumer at once. Call this after adding a connection.
    */
   public void staggerTurns(int partition) {
     dispatcher.staggerTurns(partition);
   }
 
   /**
-   * Removes a consumer and requeues its messages immediately (nsqd waits for their timeout). They
-   * count as failed, because one of them may have crashed the consumer.
-   *
-   * @return the number of messages that the consumer had in flight
+   * Removes a consumer, requeues its messages immediately (nsqd waits for their timeout) and
+   * returns their number. They count as failed, because one of them may have crashed the consumer.
    */
   public int removeConsumer(long consumer) {
     return remove(consumer, DeadLetterReason.LEFT);
   }
 
   /**
-   * Removes a consumer whose node has failed or become unreachable. Its messages are requeued and
-   * do not count as failed.
-   *
-   * @return the number of messages that the consumer had in flight
+   * Removes a consumer whose node has become unreachable, requeues its messages and returns their
+   * number. They do not count as failed.
    */
   public int loseConsumer(long consumer) {
     return remove(consumer, DeadLetterReason.NOT_FINISHED);
@@ -190,11 +166,11 @@ public final class ChannelLedger {
     if (gone == null) {
       return 0;
     }
-    int held = gone.inFlight;
+    int inFlight = gone.inFlight;
     window.releaseAll(gone, reason);
     dispatcher.remove(gone);
     deadLetters.consumerLeft(consumer);
-    return held;
+    return inFlight;
   }
 
   /**
@@ -224,8 +200,8 @@ public final class ChannelLedger {
 
   /**
    * Sets a consumer's ready count in this partition to 0, because its connection has assigned the
-   * whole RDY count to other partitions. The connection raises the count again if messages are
-   * waiting in this partition.
+   * whole RDY count to other partitions. The connection raises it again if messages are waiting
+   * here.
    */
   public void readyElsewhere(long consumer) {
     dispatcher.ready(consumer, 0, true);
@@ -242,8 +218,7 @@ public final class ChannelLedger {
   }
 
   /**
-   * Detects {@link SlowConsumers} and limits how many ordering keys they may have in flight. Call
-   * this before each round of deliveries.
+   * Detects slow consumers and limits their in-flight messages. Call this before delivering.
    *
    * @return whether {@link #isSlow} may have changed for any consumer
    */
@@ -253,8 +228,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Returns when {@link #limitConsumers} must be called again; Long.MAX_VALUE = never. Call this
-   * after each round of deliveries.
+   * Returns the time at which {@link #limitConsumers} must be called again; Long.MAX_VALUE = never.
+   * Call this after delivering.
    */
   public long scheduleLimits(boolean hasUnread) {
     boolean isAnyWaiting = readyCount() > 0 || (hasUnread && !order.stopsReading());
@@ -268,8 +243,8 @@ public final class ChannelLedger {
   }
 
   /** Stops deliveries to a consumer while its output buffer is full. */
-  public void hold(long consumer, boolean held) {
-    dispatcher.hold(consumer, held);
+  public void outputFull(long consumer, boolean isFull) {
+    dispatcher.outputFull(consumer, isFull);
   }
 
   /** Pauses or resumes delivery. FIN, REQ, TOUCH and timeouts still work while paused. */
@@ -303,15 +278,12 @@ public final class ChannelLedger {
 
   // ---- memory
 
-  /**
-   * Limits how many more messages the ledger accepts; messages that it already tracks are
-   * unaffected.
-   */
+  /** Limits how many more messages the ledger accepts while the node is low on memory. */
   public void limitMemory(MemoryPressure pressure) {
     redeliveries.pressure = pressure;
   }
 
-  /** Estimates the heap usage of this ledger and its stored cursor, in constant time. */
+  /** Estimates, in constant time, the heap that this ledger and its copy of the cursor use. */
   public long heapBytes() {
     return messages.heapBytes()
         + redeliveries.heapBytes()
@@ -330,7 +302,7 @@ public final class ChannelLedger {
 
   // ---- new messages
 
-  /** The number of messages that could be delivered now, in addition to those being fetched. */
+  /** How many messages consumers could receive now, besides those being fetched for redelivery. */
   public int capacity() {
     return window.capacity();
   }
@@ -341,19 +313,13 @@ public final class ChannelLedger {
   }
 
   /**
-   * Offers the next unread messages. Delivers as many as consumers have capacity for. Deferred
-   * messages are set aside until they are due, which needs no capacity.
+   * Takes the next unread messages, and delivers as many as consumers have capacity for. A message
+   * needs no capacity if it is deferred, expired or canceled, or must wait for its ordering key.
    *
-   * <p>It may accept fewer messages than the capacity allows. It stops when too many messages are
-   * unfinished, not counting deferred ones. It also stops at a message if all consumers with
-   * capacity skip it because of sampling. In that case, offer again after the next change;
-   * redeliveries may use the remaining capacity. In an ordered channel, it also accepts messages
-   * that must wait for their key, up to the limit of {@link KeyOrder}.
-   *
-   * <p>Expired and cancelled messages count as accepted and need no capacity.
+   * <p>Stops early if too many messages are unfinished, or if the sample rates of all consumers
+   * with capacity exclude the next message. Call it again when the channel's state has changed.
    *
    * @param baseOffset must be {@link #readOffset}
-   * @param publishedMillis the publish time of all these messages
    * @return the number of messages accepted
    */
   public int offer(
@@ -377,9 +343,8 @@ public final class ChannelLedger {
     skipUnread(upTo, Outcome.LOST);
   }
 
-  /** Skips unread messages up to {@code upTo}, for any reason. */
   public void skipUnread(long upTo, Outcome why) {
-    if (upTo > messages.end()) { // an empty skip must not close the open span of parked messages
+    if (upTo > messages.end()) { // skipping nothing must have no side effects
       recordRemoval(why, messages.end(), upTo);
       parked.close();
       newMessages.skip(upTo);
@@ -400,10 +365,12 @@ public final class ChannelLedger {
   }
 
   /**
-   * Takes messages for redelivery, so that the caller can fetch their bytes. Takes at most as many
-   * as can be delivered and, while new messages are waiting, only the redeliveries' fair share (see
-   * {@link Redeliveries}). Offer new messages next, and then call this again. Report each message
-   * with {@link #redeliver}, {@link #unreadable} or {@link #skip}; until then it uses capacity.
+   * Selects messages for redelivery, so that the caller can fetch their bytes from the log. Each
+   * selected message reserves consumer capacity until it is passed to {@link #redeliver}, {@link
+   * #unreadable} or {@link #skip}.
+   *
+   * <p>While new messages are waiting, redeliveries get only part of the capacity. The caller
+   * should therefore deliver new messages next, and then call this method again.
    */
   public long[] takeRedeliveries(int max, boolean newMessagesWait, long nowMillis) {
     redeliveries.promoteDue(nowMillis);
@@ -417,21 +384,19 @@ public final class ChannelLedger {
   }
 
   /**
-   * Takes the oldest waiting messages regardless of capacity, to find expired ones. Report each as
-   * with {@link #takeRedeliveries}.
+   * Like {@link #takeRedeliveries}, but takes the oldest messages even if no consumer has capacity,
+   * so that the caller can find expired ones.
    */
   public long[] takeOldest(int max) {
     return window.isPaused() ? Redeliveries.NOTHING : redeliveries.takeOldest(max);
   }
 
   /**
-   * Checks whether a message fetched for redelivery may be delivered. It gets the same checks as a
-   * new message, because a power failure can lose the channel's state for it. The message is
-   * deferred if it is not due yet, and skipped if it is addressed to another channel. In an ordered
-   * channel, it may have to wait for its key.
+   * Checks whether a message fetched for redelivery may be delivered now. If not, it is deferred
+   * until it is due, skipped because it is for another channel, or queued for its ordering key.
+   * These checks already ran when it was first read, but a power failure can lose their results.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
-   * @return whether it can be delivered now
    */
   public boolean admit(long offset, boolean isForIt, long dueMillis, long nowMillis) {
     int slot = messages.find(offset);
@@ -445,9 +410,8 @@ public final class ChannelLedger {
       return false;
     } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
         || messages.slots(slot).failures[UnfinishedMessages.index(slot)] > 0) {
-      // Deliver a message that has already failed once, even if it does not look due: it was
-      // due then, so the clock must have gone back. Check failures rather than attempts,
-      // because recovery can assume one attempt for a message that was never delivered.
+      // Deliver a message that has failed before even if the clock has gone back, because it was
+      // already due once. Check failures, not attempts: recovery may overcount attempts.
       return true;
     }
     redeliveries.deferAsNew(offset, dueMillis);
@@ -468,8 +432,9 @@ public final class ChannelLedger {
     }
     MessageSlots slots = messages.slots(slot);
     int index = UnfinishedMessages.index(slot);
+    boolean isFirstDelivery = slots.attempts[index] == 0;
     if (newMessages.isExpired(publishedMillis, nowMillis)) {
-      if (slots.attempts[index] == 0) {
+      if (isFirstDelivery) {
         order.expiresUndelivered(offset);
       }
       finishFetched(offset);
@@ -481,7 +446,11 @@ public final class ChannelLedger {
       return Redelivery.SPENT;
     }
 
-    boolean isFirstDelivery = slots.attempts[index] == 0;
+    return assign(offset, slot, isFirstDelivery, nowMillis, sink);
+  }
+
+  private Redelivery assign(
+      long offset, int slot, boolean isFirstDelivery, long nowMillis, RedeliverySink sink) {
     long wanted = dispatcher.wanted(offset, isFirstDelivery);
     if (dispatcher.isUnwanted(offset, isFirstDelivery, wanted)) {
       finishFetched(offset);
@@ -538,17 +507,15 @@ public final class ChannelLedger {
     changes.finished(offset);
   }
 
-  /** The messages that have reached the attempt limit. */
   public PendingDeadLetters deadLetters() {
     return deadLetters;
   }
 
-  /** The deferred messages that wait in the log. The ledger's counts do not include them. */
+  /** The deferred messages that are not loaded into memory yet. The ledger's counts omit them. */
   public ParkedMessages parked() {
     return parked;
   }
 
-  /** The rules for delivering the messages of each key in order. */
   public KeyOrder order() {
     return order;
   }
@@ -562,10 +529,9 @@ public final class ChannelLedger {
   }
 
   /**
-   * Returns all pending dead letters to the channel, because the dead-letter topic rejects them. A
-   * message that an operator has skipped blocks its key again. The others are redelivered with the
-   * same attempt count as last time, because go-nsq and pynsq discard a message with too many
-   * attempts.
+   * Returns all pending dead letters to the channel, because the dead-letter topic rejects them.
+   * Messages that were blocking their ordering key do so again. The others are redelivered without
+   * raising their attempt count, because go-nsq and pynsq discard a message with too many attempts.
    */
   public void returnDeadLetters() {
     for (long offset : deadLetters.take(Integer.MAX_VALUE)) {
@@ -610,7 +576,7 @@ public final class ChannelLedger {
     return isDeferred && remove(offset);
   }
 
-  /** Whether a message waits for its key, or has not been checked since its key was released. */
+  /** Whether a message of an ordered channel is unfinished and no delivery of it has failed. */
   private boolean waitsUntried(long offset) {
     int slot = messages.find(offset);
     return order.waiting.contains(offset)
@@ -638,11 +604,10 @@ public final class ChannelLedger {
   }
 
   /**
-   * Resolves a message that blocks its key.
+   * Retries or dead-letters a failed message that blocks its ordering key. A retry is delivered as
+   * attempt 1, because go-nsq and pynsq discard a message with too many attempts.
    *
-   * @param isRetry true to redeliver it as attempt 1, because go-nsq and pynsq discard a message
-   *     with too many attempts; false to dead-letter it
-   * @return false if the message is not blocked
+   * @return false if the message is not blocking its key
    */
   public boolean unblock(long offset, boolean isRetry) {
     if (!deadLetters.isBlocked(offset)) {
@@ -669,25 +634,24 @@ public final class ChannelLedger {
    * Handles REQ. Without a delay, the message goes to the end of the queue; otherwise it is
    * deferred.
    *
-   * @return false if this consumer does not have the message in flight, or if too many messages are
-   *     deferred
+   * @return false if the message is not in flight to this consumer, or too many are deferred
    */
   public boolean requeue(long consumer, long offset, long delayMillis, long nowMillis) {
     return requeue(consumer, offset, delayMillis, Integer.MAX_VALUE, "", nowMillis);
   }
 
   /**
-   * Handles REQ with a reason for the failure. A message with an ordering key delays all later
-   * messages with that key, so its delay is capped at one second, and the cap doubles with each
-   * further failure.
+   * Handles REQ with a failure reason, which is recorded in the dead letter. If the message has an
+   * ordering key, later messages wait for it, so its delay is capped: at one second after the first
+   * failure, and at twice as much after each further one.
    *
-   * @param attemptsMax number of failed deliveries after which the message is dead-lettered, in
-   *     addition to {@link #limitAttempts}
-   * @param why the reason to record in the dead letter
+   * @param attemptsMax dead-letters the message after this many failed deliveries, even if the
+   *     channel's limit is higher
    */
   public boolean requeue(
       long consumer, long offset, long delayMillis, int attemptsMax, String why, long nowMillis) {
-    Report report = why.isEmpty() && holds(consumer, offset) ? deadLetters.report(offset) : null;
+    Report report =
+        why.isEmpty() && isInFlight(consumer, offset) ? deadLetters.report(offset) : null;
     if (report != null) {
       int limit = Math.min(attemptsMax, report.attemptsMax());
       return requeue(consumer, offset, delayMillis, limit, report.why(), nowMillis);
@@ -701,19 +665,15 @@ public final class ChannelLedger {
   }
 
   /**
-   * Attaches a failure reason to the current delivery of an in-flight message. If the delivery ends
-   * with a REQ, a timeout or a disconnect, it has the effect of a REQ with this reason.
-   *
-   * @param attemptsMax as for {@link #requeue(long, long, long, int, String, long)}
-   * @param why not empty
+   * Attaches a non-empty failure reason and an attempt limit to an in-flight message. They take
+   * effect if this delivery ends with a REQ, a timeout or a disconnect.
    */
   public void reportFailure(long offset, int attemptsMax, String why) {
     deadLetters.report(offset, why, attemptsMax, redeliveries.pressure);
   }
 
-  /** Whether this consumer has the message in flight. */
-  public boolean holds(long consumer, long offset) {
-    return window.holds(consumer, offset);
+  public boolean isInFlight(long consumer, long offset) {
+    return window.isInFlight(consumer, offset);
   }
 
   /** The attempt count of a message that this consumer has in flight; otherwise 0. */
@@ -728,19 +688,15 @@ public final class ChannelLedger {
 
   // ---- time
 
-  /**
-   * Requeues messages that have timed out and deferred messages that are due.
-   *
-   * @return the number of messages requeued
-   */
+  /** Requeues timed-out messages and deferred messages that are due. Returns their number. */
   public int expire(long nowMillis) {
     dispatcher.slow.timeIs(nowMillis);
     return redeliveries.promoteDue(nowMillis) + window.expire(nowMillis);
   }
 
   /**
-   * When to call {@link #expire} and retry delivery. Long.MAX_VALUE means never, and 0 means soon,
-   * because redeliveries may use capacity that new messages could not use.
+   * When to call {@link #expire} and try to deliver again; Long.MAX_VALUE = never. Returns 0 if
+   * requeued messages are waiting and new messages have left some consumer capacity unused.
    */
   public long nextWakeMillis() {
     if (isAllInFlight()) {
@@ -790,8 +746,8 @@ public final class ChannelLedger {
         changes.outcomes.add(why, at, 0);
       }
       for (DeferredSpan span : DeferredSpan.within(parked.spans(), from, end)) {
-        // A span of parked (deferred) messages can also cover messages that consumers have
-        // finished. In that case, record the unspecific outcome ENDED for the whole span.
+        // If consumers have finished some messages in this range, we do not know which ones. In
+        // that case, record ENDED ("finished or removed") for the whole range.
         boolean isSolid = !span.isEstimate() && span.count() == span.to() - span.from();
         changes.outcomes.add(
             isSolid ? why : Outcome.ENDED, OffsetRanges.of(span.from(), span.to()));
@@ -805,8 +761,8 @@ public final class ChannelLedger {
   }
 
   /**
-   * Finishes messages whose bytes are permanently lost. This affects only messages that the channel
-   * has read, in any state, and later FINs for them fail. The caller skips the unread ones later.
+   * Finishes permanently lost messages that the channel has already read; later FINs for them fail.
+   * The caller skips the unread ones when it reaches them.
    *
    * @param offsets all lost offsets of the partition
    */
@@ -827,7 +783,7 @@ public final class ChannelLedger {
     return lost;
   }
 
-  /** How many of these messages have been read and are unfinished; an estimate for parked ones. */
+  /** How many of these messages have been read and are unfinished; deferred ones are estimated. */
   public long unfinishedWithin(OffsetRanges offsets) {
     return slottedWithin(offsets).length
         + order.waiting.within(offsets).offsetCount()
@@ -914,10 +870,7 @@ public final class ChannelLedger {
     changes.observer(observer);
   }
 
-  /**
-   * Records that a client library has probably discarded this message, with a FIN, because it had
-   * too many attempts.
-   */
+  /** Records that a FIN probably meant that the client library hit its retry limit and gave up. */
   public void gaveUp(long offset, long nowMillis) {
     changes.outcomes.add(Outcome.GAVE_UP, offset, nowMillis);
   }
@@ -933,9 +886,7 @@ public final class ChannelLedger {
     return messages.end();
   }
 
-  /**
-   * A read-only view of the unread messages that were cancelled or dropped, and so are finished.
-   */
+  /** The unread messages that were cancelled or dropped, as a read-only view. */
   public SortedSet<Long> cancelledUnread() {
     return cancelledUnread;
   }
@@ -945,10 +896,7 @@ public final class ChannelLedger {
     return Math.min(messages.floor(), Math.min(parked.floor(), order.waiting.first()));
   }
 
-  /**
-   * The offset of the first message that is neither finished nor deferred, or the next unread
-   * offset if there is none. Scans the unfinished messages if the first one is deferred.
-   */
+  /** The first offset that is neither finished nor deferred. May scan all unfinished messages. */
   public long oldestDue() {
     long first = messages.count(DEFERRED) == 0 ? messages.floor() : messages.firstExcept(DEFERRED);
     return Math.min(first, order.waiting.first());
@@ -963,10 +911,7 @@ public final class ChannelLedger {
     dispatcher.yieldWhen(condition);
   }
 
-  /**
-   * The number of messages that are ready, unreadable, blocked, waiting for their key, or being
-   * dead-lettered.
-   */
+  /** Counts the messages that have been read and are not in flight, deferred or finished. */
   public int waitingCount() {
     return readyCount()
         + redeliveries.unreadable.size()
@@ -984,10 +929,7 @@ public final class ChannelLedger {
     return messages.count(DEFERRED);
   }
 
-  /**
-   * Whether all unfinished messages are in flight, so that none is waiting, deferred or being
-   * dead-lettered.
-   */
+  /** Whether no message that has been read is waiting, deferred or being dead-lettered. */
   public boolean isAllInFlight() {
     return window.count() == messages.count() && parked.isEmpty() && order.waiting.isEmpty();
   }

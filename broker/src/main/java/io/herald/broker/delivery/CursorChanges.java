@@ -5,13 +5,13 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGH
 
 import io.herald.broker.delivery.ChannelLedger.MessageObserver;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.Counters;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.OffsetTally;
+import io.herald.persistence.cursor.PendingMessages;
 import io.herald.persistence.timeline.MessageEvent;
 import java.util.Arrays;
 import java.util.function.LongSupplier;
@@ -21,10 +21,7 @@ import java.util.function.LongSupplier;
  * If it fails, its changes become part of the next one.
  */
 final class CursorChanges {
-  /**
-   * Maximum number of changed messages per flush: at most about 3 MiB, which every store accepts in
-   * one write.
-   */
+  /** Limits a flush to about 3 MiB of changed messages, which every store accepts in one write. */
   static final int CHANGED_MAX = 200_000;
 
   private final ChannelLedger ledger;
@@ -70,10 +67,7 @@ final class CursorChanges {
     return observer != null;
   }
 
-  /**
-   * Records that a message with a slot in {@link UnfinishedMessages} was finished. Slot numbers
-   * obtained before this call become invalid.
-   */
+  /** Records that a message was finished. This can invalidate earlier results of messages.find. */
   void finished(long offset) {
     finished.add(offset);
     isDirty = true;
@@ -87,7 +81,6 @@ final class CursorChanges {
     }
   }
 
-  /** Records that a finished message was dead-lettered. */
   void dead(long offset, int attempts) {
     dead.add(offset, offset + 1);
     observe(MessageEvent.DEAD_LETTERED, offset, offset + 1, MessageObserver.NO_CONSUMER, attempts);
@@ -98,7 +91,7 @@ final class CursorChanges {
     observe(MessageEvent.EXPIRED, from, to);
   }
 
-  /** Records that these finished or dropped messages were for another channel. */
+  /** Records that these messages were skipped because they are addressed to another channel. */
   void skipped(long from, long to) {
     skipped.add(from, to);
   }
@@ -107,7 +100,6 @@ final class CursorChanges {
     observe(what, from, to, MessageObserver.NO_CONSUMER, 0);
   }
 
-  /** Reports an event for each of these messages to the observer, if there is one. */
   void observe(MessageEvent what, long from, long to, long consumer, int attempts) {
     if (observer != null) {
       for (long offset = from; offset < to; offset++) {
@@ -137,7 +129,7 @@ final class CursorChanges {
         || !isFlushedTo(ledger.ackFloor(), messages.end());
   }
 
-  /** Estimated heap usage, including the stored cursor's copy of the retired offsets. */
+  /** Estimated heap usage, including the stored cursor's copy of these offsets. */
   long heapBytes() {
     long longs = finished.bits.length + 2L * finished.starts.length + changed.offsets.length;
     return Long.BYTES * longs
@@ -158,9 +150,8 @@ final class CursorChanges {
     }
     inProgress = drain(counters);
     if (inProgress != null && ledger.order.isOn()) {
-      // Number each flush, so that recovery can detect a lost one and then apply only the ack
-      // floor of later flushes. Otherwise, a key's later messages could count as finished
-      // while its earlier ones are redelivered, which would break their order.
+      // Number the flushes, so that recovery can detect a lost one. Otherwise, a key's later
+      // messages could count as finished while its earlier ones are redelivered, out of order.
       inProgress = inProgress.numbered(++begunNumber, confirmedNumber);
     }
     return inProgress;
@@ -169,20 +160,7 @@ final class CursorChanges {
   private CursorAdvanced drain(Counters counters) {
     PendingMessages pending = changed.drain();
     if (!changed.isEmpty()) {
-      // More messages changed than fit in one flush, so keep the old read position for now.
-      // Recovery would deliver a deferred message early if the stored read position had
-      // passed it before its due time was stored.
-      OffsetRanges none = OffsetRanges.EMPTY;
-      return new CursorAdvanced(
-          flushedFloor,
-          none,
-          flushedReadTo,
-          pending,
-          none,
-          none,
-          flushedDroppedCount,
-          none,
-          flushedReadTo);
+      return partialFlush(pending);
     }
     isDirty = false;
     ledger.order.flushBegan();
@@ -195,8 +173,8 @@ final class CursorChanges {
     OffsetRanges nowSkipped = skipped.drain(floor);
     boolean isNothingRetired = nowDead.isEmpty() && nowExpired.isEmpty() && nowSkipped.isEmpty();
     boolean isNothingListed = ranges.isEmpty() && pending.isEmpty() && parked.covered().isEmpty();
-    // If ordering keys wait for this flush, write it even if it is empty. The next message
-    // of each key is delivered only when the write is confirmed.
+    // Write even an empty flush if ordering keys wait for it, because their next messages are
+    // delivered only after the write is confirmed.
     boolean isNeeded = !isNothingListed || !isNothingRetired || ledger.order.isStoring();
     if (isFlushedTo(floor, readTo) && !isNeeded) {
       return null;
@@ -213,6 +191,18 @@ final class CursorChanges {
         flushedReadTo,
         counters,
         parked);
+  }
+
+  /**
+   * Builds a flush with only some of the changed messages. It does not advance the read position.
+   * Otherwise, recovery could deliver a deferred message early, because its due time is not stored
+   * yet.
+   */
+  private CursorAdvanced partialFlush(PendingMessages pending) {
+    OffsetRanges none = OffsetRanges.EMPTY;
+    long readTo = flushedReadTo;
+    return new CursorAdvanced(
+        flushedFloor, none, readTo, pending, none, none, flushedDroppedCount, none, readTo);
   }
 
   /** Applies a seek that has been stored; no flush may be in progress. */
@@ -349,7 +339,6 @@ final class CursorChanges {
       return ranges;
     }
 
-    /** Removes the offsets at or after {@code from}, because a seek has moved the channel. */
     void removeFrom(long from) {
       OffsetRanges kept = drain(0).within(0, from);
       for (int i = 0; i < kept.rangeCount(); i++) {
@@ -407,10 +396,7 @@ final class CursorChanges {
     }
   }
 
-  /**
-   * Offsets whose attempt count, failure count or due time changed since the last flush. A message
-   * that is finished after its first delivery is never added.
-   */
+  /** Offsets whose attempt count, failure count or due time changed since the last flush. */
   static final class ChangedOffsets {
     private final UnfinishedMessages messages;
     private long[] offsets = new long[1];
@@ -465,13 +451,10 @@ final class CursorChanges {
     }
   }
 
-  /**
-   * Offsets with a particular outcome, such as dead-lettered. Also tracks which of them are not
-   * stored yet.
-   */
+  /** The stored and unstored offsets with one outcome: dead-lettered, expired or skipped. */
   static final class RetiredOffsets {
     OffsetTally known; // excludes the ranges added since the last flush began
-    private long knownCount; // cached, because the channel reports it after every event
+    private long knownCount; // known.count(), cached because statistics read it very often
     private OffsetRanges unstored = OffsetRanges.EMPTY; // offsets from a failed flush
     private long[] starts = new long[1];
     private long[] ends = new long[1];
@@ -546,7 +529,8 @@ final class CursorChanges {
     }
 
     /**
-     * Whether the offset is too old to be tracked individually, so {@link #contains} may be wrong.
+     * Whether {@link #contains} may be wrong for this offset. Old offsets are only counted, and are
+     * no longer tracked individually.
      */
     boolean hasForgotten(long offset) {
       return offset < known.foldedTo();

@@ -18,7 +18,7 @@ public final class DedupWindow {
   /** The result of {@link #find} for an unknown key. */
   public static final long NONE = -1;
 
-  /** How long the keys of redriven messages are retained when deduplication is off for clients. */
+  /** How long to deduplicate redriven dead letters if deduplication is off for clients. */
   private static final long REDRIVE_WINDOW_MILLIS = 600_000;
 
   private final LongSupplier configuredMillis;
@@ -29,23 +29,18 @@ public final class DedupWindow {
 
   private record First(long offset, long millis) {}
 
-  /**
-   * Creates a window with fixed limits.
-   *
-   * @param mayExpire given the window's length in milliseconds, whether keys may currently expire
-   */
+  /** {@code mayExpire} prevents keys from expiring after a recent clock jump. */
   public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
     this(() -> windowMillis, () -> keysMax, mayExpire);
   }
 
-  /** Creates a window whose limits may change. */
   public DedupWindow(LongSupplier windowMillis, IntSupplier keysMax, LongPredicate mayExpire) {
     this.configuredMillis = windowMillis;
     this.keysMax = keysMax;
     this.mayExpire = mayExpire;
   }
 
-  /** Whether clients' publishes are deduplicated. Redriven messages always are. */
+  /** Whether clients' publishes are deduplicated. Redriven dead letters always are. */
   public boolean isOn() {
     return configuredMillis.getAsLong() > 0;
   }
@@ -84,7 +79,6 @@ public final class DedupWindow {
     shrink();
   }
 
-  /** Evicts all but the newest {@code count} keys. */
   public void keepNewest(int count) {
     while (firsts.size() > count) {
       removeOldest();

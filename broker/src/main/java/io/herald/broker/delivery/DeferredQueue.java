@@ -33,7 +33,6 @@ final class DeferredQueue {
     return 2L * Long.BYTES * dues.length;
   }
 
-  /** Shrinks the arrays if they are mostly empty. */
   void shrink() {
     if (UnfinishedMessages.isSparse(size, dues.length)) {
       dues = Arrays.copyOf(dues, 2 * size + 1);
@@ -105,10 +104,7 @@ final class DeferredQueue {
     reorder();
   }
 
-  /**
-   * Sets each entry's due time to the value that {@code change} returns for its offset and due
-   * time.
-   */
+  /** Replaces each due time with {@code change(offset, due)}. */
   void changeDues(LongBinaryOperator change) {
     for (int i = 0; i < size; i++) {
       dues[i] = change.applyAsLong(offsets[i], dues[i]);

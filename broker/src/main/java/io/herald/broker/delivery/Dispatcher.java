@@ -7,20 +7,17 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 
 /**
- * Distributes messages among the consumers that have capacity.
+ * Distributes messages among the consumers that have capacity, which is their unused ready count
+ * unless {@link SlowConsumers} limits it.
  *
  * <p>As in nsqd, consumers take turns, so a batch is divided into equal runs. The nearest consumers
- * are served first. When a message is assigned individually, three preferences apply: a redelivery
- * goes to the consumer that failed least recently, a message in an ordered channel goes to the
- * consumer with the fewest in flight, and any other message goes to an idle consumer. A consumer's
- * capacity is its unused ready count, unless {@link SlowConsumers} limits it in an ordered channel.
+ * are served first. When a message is assigned individually, a redelivery goes to the consumer that
+ * failed least recently, a message in an ordered channel goes to the consumer with the fewest in
+ * flight, and any other message goes to an idle consumer.
  */
 @SuppressWarnings("EnumOrdinal") // Proximity ordinals only serve as array indexes
 final class Dispatcher {
-  /**
-   * A special filter mask: the message matches some filters, but every consumer with such a filter
-   * skips it because of sampling.
-   */
+  /** Returned by {@link #wanted} if sampling excludes every consumer whose filter matches. */
   private static final long SAMPLED_AWAY = Long.MIN_VALUE;
 
   /** The number of consumers that are compared for a single message. */
@@ -43,11 +40,11 @@ final class Dispatcher {
     this.sampleSeed = sampleSeed;
   }
 
-  /** The consumers with the same proximity. */
+  /** A round-robin of the consumers at the same distance: same zone, same region or elsewhere. */
   static final class Ring {
-    private long[] open = new long[1]; // one bit per slot, set if its consumer has capacity
-    private int openCount;
-    private int next; // the slot whose turn it is
+    private long[] hasCapacity = new long[1]; // bit i is set if consumer bySlot[i] has capacity
+    private int withCapacity;
+    private int next; // index of the consumer whose turn it is
     private long spare; // capacity of all its consumers
   }
 
@@ -56,7 +53,7 @@ final class Dispatcher {
     final int slot; // index in bySlot; each in-flight message records it
     final long msgTimeoutMillis;
     final int sampleRate; // percent; 0 = no sampling
-    final Ring ring; // the consumers with the same proximity
+    final Ring ring;
 
     SlowConsumers.Client client;
     int filter; // filter number; 0 = none
@@ -64,7 +61,7 @@ final class Dispatcher {
     boolean isReadyElsewhere; // its whole RDY count is assigned to other partitions
     int limit = SlowConsumers.NO_LIMIT; // caps inFlight of a slow consumer
     int inFlight;
-    boolean held; // whether its output buffer is full
+    boolean isOutputFull;
 
     ConsumerShare(long id, int slot, long msgTimeoutMillis, int sampleRate, Ring ring) {
       this.id = id;
@@ -75,7 +72,12 @@ final class Dispatcher {
     }
 
     int spare() {
-      return held ? 0 : Math.max(0, Math.min(readyCount, limit) - inFlight);
+      return isOutputFull ? 0 : Math.max(0, Math.min(readyCount, limit) - inFlight);
+    }
+
+    /** Whether this slow consumer may get messages only because faster ones have no capacity. */
+    boolean isLastResort() {
+      return client.isSlow() && limit == SlowConsumers.NO_LIMIT;
     }
   }
 
@@ -108,7 +110,6 @@ final class Dispatcher {
     return consumer;
   }
 
-  /** See {@link ChannelLedger#staggerTurns}. */
   void staggerTurns(int partition) {
     for (Ring ring : rings) {
       ring.next = partition % byId.size();
@@ -132,12 +133,11 @@ final class Dispatcher {
     return bySlot[slot];
   }
 
-  /** The number of consumer slots, including empty ones. */
+  /** The exclusive upper bound of the indexes that {@link #at} accepts. */
   int slotCount() {
     return bySlot.length;
   }
 
-  /** Sets the filters, and whether messages that pass none are finished. */
   void filter(ChannelLedger.Filters wanted, boolean finishUnwanted) {
     filters = wanted;
     finishesUnwanted = finishUnwanted;
@@ -161,8 +161,8 @@ final class Dispatcher {
   }
 
   /**
-   * A bit mask of the filters that match a message. For a first delivery, it excludes filters whose
-   * consumers all skip the message because of sampling.
+   * A bit mask of the consumer filters that match a message. For a first delivery, a filter counts
+   * only if one of its consumers would not skip the message because of its sample rate.
    */
   long wanted(long offset, boolean firstDelivery) {
     long passed = filters.passed(offset);
@@ -207,20 +207,20 @@ final class Dispatcher {
     ConsumerShare consumer = find(id);
     if (consumer != null) {
       consumer.isReadyElsewhere = isReadyElsewhere;
-      update(consumer, count, consumer.inFlight, consumer.held);
+      update(consumer, count, consumer.inFlight, consumer.isOutputFull);
     }
   }
 
-  void hold(long id, boolean held) {
+  void outputFull(long id, boolean isOutputFull) {
     ConsumerShare consumer = find(id);
     if (consumer != null) {
-      update(consumer, consumer.readyCount, consumer.inFlight, held);
+      update(consumer, consumer.readyCount, consumer.inFlight, isOutputFull);
     }
   }
 
   private void delivered(ConsumerShare consumer, int count) {
-    slow.held(consumer.client, count);
-    update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.held);
+    slow.inFlightChanged(consumer.client, count);
+    update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.isOutputFull);
   }
 
   /** Decrements a consumer's in-flight count. */
@@ -255,9 +255,7 @@ final class Dispatcher {
 
   /**
    * Selects the consumer for a single message and counts the message as in flight; null if no
-   * matching consumer has capacity.
-   *
-   * @param wanted see {@link #wanted}
+   * consumer with a filter in the bit mask {@code wanted} has capacity.
    */
   ConsumerShare pick(long offset, boolean firstDelivery, long wanted) {
     ConsumerShare inTurn = null;
@@ -265,14 +263,14 @@ final class Dispatcher {
     for (Ring ring : rings) {
       int choices = 0;
       int slot = ring.next - 1;
-      for (int left = ring.openCount; left > 0 && choices < CHOICES; left--) {
-        slot = nextOpen(ring, slot + 1);
+      for (int left = ring.withCapacity; left > 0 && choices < CHOICES; left--) {
+        slot = nextWithCapacity(ring, slot + 1);
         ConsumerShare consumer = bySlot[slot];
         if ((wanted >> consumer.filter & 1) != 0
             && (!firstDelivery || takesSample(consumer.sampleRate, offset))) {
           inTurn = inTurn == null ? consumer : inTurn;
           best = best == null || isBetter(consumer, best, firstDelivery) ? consumer : best;
-          choices += firstDelivery || consumer.client.failedMillis == 0 ? 1 : 0;
+          choices += firstDelivery || consumer.client.isHealthy() ? 1 : 0;
         }
       }
       if (choices > 0 && !isOrdered) {
@@ -291,24 +289,24 @@ final class Dispatcher {
 
   /** Whether a consumer should receive a message instead of one whose turn comes earlier. */
   private boolean isBetter(ConsumerShare one, ConsumerShare earlier, boolean firstDelivery) {
-    if (!firstDelivery && one.client.failedMillis != earlier.client.failedMillis) {
-      return one.client.failedMillis < earlier.client.failedMillis;
+    int byFailures = firstDelivery ? 0 : one.client.compareFailures(earlier.client);
+    if (byFailures != 0) {
+      return byFailures < 0;
     }
     // Do not prefer a failing consumer: one that requeues everything always looks idle.
-    return load(one) < load(earlier) && !one.client.hasFailed();
+    return isLessBusy(one, earlier) && !one.client.hasFailed();
   }
 
-  /**
-   * Ranks a consumer by load; lower is better. An unordered channel distinguishes only idle from
-   * busy, because the consumer with the most messages in flight may also have the most free
-   * handlers.
-   */
-  private int load(ConsumerShare consumer) {
+  private boolean isLessBusy(ConsumerShare one, ConsumerShare other) {
     if (!isOrdered) {
-      return Math.min(1, consumer.inFlight);
+      // Distinguish only idle from busy: a consumer with more in flight may have more handlers.
+      return one.inFlight == 0 && other.inFlight > 0;
+    } else if (one.isLastResort() || other.isLastResort()) {
+      return !one.isLastResort();
+    } else if (one.inFlight != other.inFlight) {
+      return one.inFlight < other.inFlight;
     }
-    boolean isLastResort = consumer.client.isSlow() && consumer.limit == SlowConsumers.NO_LIMIT;
-    return isLastResort ? Integer.MAX_VALUE : 3 * consumer.inFlight + consumer.client.tieBreak();
+    return one.client.winsTie(other.client);
   }
 
   /** Whether a message is finished without delivery, because no consumer would accept it. */
@@ -322,7 +320,7 @@ final class Dispatcher {
    * Whether a message's first delivery must wait, because all consumers with capacity skip it due
    * to sampling, but a busy consumer would accept it.
    */
-  boolean isHeldBySampling(long offset) {
+  boolean waitsForSampler(long offset) {
     return sampling > 0
         && !isFiltering()
         && !isSampledAway(offset)
@@ -335,9 +333,9 @@ final class Dispatcher {
   }
 
   /**
-   * Whether a consumer's sample includes this message. The sample is {@code rate} percent of all
-   * messages (NSQ's sample_rate), or every message if the rate is 0. The result depends on a hash
-   * of the offset, so it does not change when a message is offered again, and the rate stays exact.
+   * Whether a consumer with this sample_rate (percent; 0 = all) receives the message. It hashes the
+   * offset instead of drawing a random number, so that offering a message again gives the same
+   * result.
    */
   private boolean takesSample(int rate, long offset) {
     return rate == 0 || percentile(offset) < rate;
@@ -350,14 +348,14 @@ final class Dispatcher {
     return Long.remainderUnsigned(mixed ^ (mixed >>> 31), 100);
   }
 
-  /** Gives a ring's consumers equal numbers of messages, as far as their capacities allow. */
+  /** Gives the consumers equal numbers of messages, as far as their capacities allow. */
   private void shareRuns(Ring ring, long firstOffset, int count, Allotment allotment) {
     long offset = firstOffset;
     long end = firstOffset + count;
-    while (offset < end && end - offset >= ring.openCount) {
-      long each = end - offset == ring.spare ? ring.spare : (end - offset) / ring.openCount;
-      for (int left = ring.openCount; left > 0; left--) {
-        int slot = nextOpen(ring, ring.next);
+    while (offset < end && end - offset >= ring.withCapacity) {
+      long each = end - offset == ring.spare ? ring.spare : (end - offset) / ring.withCapacity;
+      for (int left = ring.withCapacity; left > 0; left--) {
+        int slot = nextWithCapacity(ring, ring.next);
         ring.next = slot + 1;
         int run = (int) Math.min(each, bySlot[slot].spare());
         delivered(bySlot[slot], run);
@@ -394,11 +392,11 @@ final class Dispatcher {
     return count;
   }
 
-  private void update(ConsumerShare consumer, int readyCount, int inFlight, boolean held) {
+  private void update(ConsumerShare consumer, int readyCount, int inFlight, boolean isOutputFull) {
     int before = consumer.spare();
     consumer.readyCount = readyCount;
     consumer.inFlight = inFlight;
-    consumer.held = held;
+    consumer.isOutputFull = isOutputFull;
     recount(consumer, before);
   }
 
@@ -409,23 +407,23 @@ final class Dispatcher {
     spare += after - before;
     ring.spare += after - before;
     if ((before > 0) != (after > 0)) {
-      ring.openCount += after > 0 ? 1 : -1;
-      ring.open[consumer.slot >> 6] ^= 1L << consumer.slot;
+      ring.withCapacity += after > 0 ? 1 : -1;
+      ring.hasCapacity[consumer.slot >> 6] ^= 1L << consumer.slot;
     }
   }
 
-  /** The slot of the next consumer with capacity, wrapping around; -1 if there is none. */
-  private int nextOpen(Ring ring, int from) {
-    long[] open = ring.open;
+  /** The index of the next consumer with capacity, wrapping around; -1 if there is none. */
+  private int nextWithCapacity(Ring ring, int from) {
+    long[] hasCapacity = ring.hasCapacity;
     int start = from < bySlot.length ? from : 0;
     int word = start >> 6;
-    long bits = open[word] & (-1L << start);
-    for (int i = 0; i <= open.length; i++) {
+    long bits = hasCapacity[word] & (-1L << start);
+    for (int i = 0; i <= hasCapacity.length; i++) {
       if (bits != 0) {
         return (word << 6) + Long.numberOfTrailingZeros(bits);
       }
-      word = word + 1 == open.length ? 0 : word + 1;
-      bits = open[word];
+      word = word + 1 == hasCapacity.length ? 0 : word + 1;
+      bits = hasCapacity[word];
     }
     return -1;
   }
@@ -439,7 +437,7 @@ final class Dispatcher {
     int slot = bySlot.length;
     bySlot = Arrays.copyOf(bySlot, 2 * slot);
     for (Ring ring : rings) {
-      ring.open = Arrays.copyOf(ring.open, (bySlot.length + 63) >> 6);
+      ring.hasCapacity = Arrays.copyOf(ring.hasCapacity, (bySlot.length + 63) >> 6);
     }
     return slot;
   }

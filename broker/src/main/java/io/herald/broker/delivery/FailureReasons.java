@@ -19,8 +19,7 @@ final class FailureReasons {
   /**
    * Why a delivery failed.
    *
-   * @param attempts identifies the delivery
-   * @param why truncated after 1,000 characters
+   * @param attempts the attempt count of that delivery
    * @param attemptsMax number of failed deliveries after which the message is dead-lettered
    */
   record Report(int attempts, String why, int attemptsMax) {

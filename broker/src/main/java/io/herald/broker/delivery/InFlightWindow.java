@@ -13,14 +13,16 @@ import java.time.Duration;
 import java.util.function.LongPredicate;
 
 /**
- * The messages that consumers have in flight, and how many more they may receive now. Messages are
- * removed when they are finished, requeued or timed out, or when their consumer disconnects.
+ * The messages that consumers have in flight, and how many more they may receive now.
  *
  * <p>There is no timer or heap for timeouts. The window tracks the earliest possible deadline, and
  * scans the unfinished messages only after it has passed.
  */
 final class InFlightWindow {
-  /** Caps the requeue delay of a failed message that blocks later messages with its key. */
+  /**
+   * The maximum requeue delay of a failed message with an ordering key, by attempt. Such a message
+   * blocks later messages with the same key.
+   */
   private static final Backoff ORDERED_BACKOFF =
       new Backoff(Duration.ofSeconds(1), Duration.ofDays(12));
 
@@ -34,8 +36,8 @@ final class InFlightWindow {
   private long deadlineBound = Long.MAX_VALUE; // lower bound of all deadlines
   private long lastScanMillis;
   private boolean paused;
-  private int allowance = Integer.MAX_VALUE; // deliveries allowed until the next call to allow
-  long timeouts; // total since startup, like the requeue and finish counts
+  private int allowance = Integer.MAX_VALUE; // remaining deliveries; set by allow()
+  long timeouts; // this counter and the next two are totals since startup
   long requeues;
   long finishes;
 
@@ -62,7 +64,6 @@ final class InFlightWindow {
     paused = nowPaused;
   }
 
-  /** Limits the capacity until the next call, regardless of the consumers' ready counts. */
   void allow(int deliveries) {
     allowance = deliveries;
   }
@@ -83,7 +84,7 @@ final class InFlightWindow {
     allowance -= allowance == Integer.MAX_VALUE ? 0 : deliveries;
   }
 
-  /** Adds new messages for a consumer, whose in-flight count already includes them. */
+  /** Marks new messages as in flight. The consumer's in-flight count must already include them. */
   void addNew(ConsumerShare consumer, int count, long now) {
     long deadline = now + consumer.msgTimeoutMillis;
     long first = messages.end();
@@ -93,10 +94,7 @@ final class InFlightWindow {
     deadlineBound = Math.min(deadlineBound, deadline);
   }
 
-  /**
-   * Adds a redelivered message and returns its attempt count. The consumer's in-flight count must
-   * already include the message.
-   */
+  /** Marks a message as in flight again and returns its new attempt count. */
   int addAgain(ConsumerShare consumer, long offset, int slot, long now) {
     int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
     long deadline = now + consumer.msgTimeoutMillis;
@@ -110,27 +108,27 @@ final class InFlightWindow {
     return attempts;
   }
 
-  boolean holds(long consumer, long offset) {
-    return holder(messages.find(offset), consumer) != null;
+  boolean isInFlight(long consumer, long offset) {
+    return recipient(messages.find(offset), consumer) != null;
   }
 
   int attempts(long consumer, long offset) {
     int slot = messages.find(offset);
-    return holder(slot, consumer) == null ? 0 : messages.attempts(slot);
+    return recipient(slot, consumer) == null ? 0 : messages.attempts(slot);
   }
 
   boolean finish(long consumer, long offset) {
     int slot = messages.find(offset);
-    ConsumerShare holder = holder(slot, consumer);
-    if (holder == null) {
+    ConsumerShare recipient = recipient(slot, consumer);
+    if (recipient == null) {
       return false;
     }
     if (changes.isObserved()) {
       observe(MessageEvent.FINISHED, offset, consumer, messages.attempts(slot));
     }
     dispatcher.slow.finished(
-        holder.client, messages.slots(slot).delivered[UnfinishedMessages.index(slot)]);
-    dispatcher.released(holder);
+        recipient.client, messages.slots(slot).delivered[UnfinishedMessages.index(slot)]);
+    dispatcher.released(recipient);
     messages.finish(slot);
     changes.finished(offset);
     finishes++;
@@ -140,7 +138,7 @@ final class InFlightWindow {
   boolean requeue(
       long consumer, long offset, long delayMillis, int attemptsMax, boolean hasFailed, long now) {
     int slot = messages.find(offset);
-    if (holder(slot, consumer) == null) {
+    if (recipient(slot, consumer) == null) {
       return false;
     }
     MessageSlots slots = messages.slots(slot);
@@ -169,20 +167,19 @@ final class InFlightWindow {
 
   boolean touch(long consumer, long offset, long now) {
     int slot = messages.find(offset);
-    ConsumerShare holder = holder(slot, consumer);
-    if (holder == null) {
+    ConsumerShare recipient = recipient(slot, consumer);
+    if (recipient == null) {
       return false;
     }
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);
-    dispatcher.slow.alive(holder.client);
+    dispatcher.slow.alive(recipient.client);
     long cap = slots.delivered[i] + limits.maxMsgTimeoutMillis();
-    slots.time[i] = Math.min(now + holder.msgTimeoutMillis, cap);
+    slots.time[i] = Math.min(now + recipient.msgTimeoutMillis, cap);
     deadlineBound = Math.min(deadlineBound, slots.time[i]);
     return true;
   }
 
-  /** Requeues messages that have timed out; returns how many were requeued. */
   int expire(long now) {
     if (now < deadlineBound) {
       return 0;
@@ -275,13 +272,13 @@ final class InFlightWindow {
   }
 
   /** Returns the consumer if it has the message in flight; otherwise null. */
-  private ConsumerShare holder(int slot, long consumer) {
+  private ConsumerShare recipient(int slot, long consumer) {
     if (messages.state(slot) != IN_FLIGHT) {
       return null;
     }
-    int held = messages.slots(slot).consumer[UnfinishedMessages.index(slot)];
-    ConsumerShare holder = dispatcher.at(held);
-    return holder.id == consumer ? holder : null;
+    int index = messages.slots(slot).consumer[UnfinishedMessages.index(slot)];
+    ConsumerShare recipient = dispatcher.at(index);
+    return recipient.id == consumer ? recipient : null;
   }
 
   private void release(
@@ -300,12 +297,12 @@ final class InFlightWindow {
   }
 
   private void released(long offset, MessageSlots slots, int i, DeadLetterReason reason) {
-    ConsumerShare holder = dispatcher.at(slots.consumer[i]);
-    observe(eventOf(reason), offset, holder.id, slots.attempts[i]);
+    ConsumerShare recipient = dispatcher.at(slots.consumer[i]);
+    observe(eventOf(reason), offset, recipient.id, slots.attempts[i]);
     if (reason == DeadLetterReason.REQUEUED) {
-      dispatcher.slow.requeued(holder.client);
+      dispatcher.slow.requeued(recipient.client);
     }
-    dispatcher.released(holder);
+    dispatcher.released(recipient);
     slots.time[i] = 0;
     if (reason != DeadLetterReason.NOT_FINISHED) {
       slots.failures[i] = (char) Math.min(slots.failures[i] + 1, slots.attempts[i]);

@@ -14,8 +14,8 @@ final class KeyLine {
 
   final long hash;
   long active;
-  boolean isFinished; // the active message is finished, but that is not stored yet
-  boolean isAwaited; // the active message is finished, and another message is queued
+  boolean isFinished; // the key's current message is finished, but that is not stored yet
+  boolean isAwaited; // isFinished is set, and another message is queued
   private byte[] bytes = EMPTY;
   private int head;
   private int tail;
@@ -30,7 +30,6 @@ final class KeyLine {
     added = active;
   }
 
-  /** The number of offsets in the queue. */
   int size() {
     return size;
   }

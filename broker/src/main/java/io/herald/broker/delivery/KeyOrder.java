@@ -9,8 +9,8 @@ import io.herald.broker.delivery.LedgerView.KeyQueue;
 import io.herald.broker.delivery.LedgerView.Ordering;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -34,44 +34,31 @@ import java.util.stream.LongStream;
  *      +--&gt; waiting for key +-------------------------------------------+
  * </pre>
  *
- * <p>The cursor stores no keys. After recovery or a change of the setting, the keys of all
- * unfinished messages are therefore <em>unknown</em>. The channel rereads these messages in offset
- * order to <em>learn</em> their keys ({@link #unknown}, {@link #learn}). Until then, it delivers
- * neither them nor unread messages. A message with an unknown key may already have a slot, which it
- * keeps while it waits for its key. An unreadable message could have any key, so all later messages
- * with a key remain unknown. Earlier messages and messages without a key are still delivered.
+ * <p>The cursor stores no keys. After recovery or a change of the setting, the channel therefore
+ * rereads all unfinished messages to learn their keys ({@link #unknown}, {@link #learn}), and
+ * delivers neither them nor unread messages until then. An unreadable message could have any key,
+ * so all later messages with a key wait until it can be read.
  */
 public final class KeyOrder {
   /** The hash of a message that has no key and is therefore unordered. */
   public static final long NO_KEY = 0;
 
-  /**
-   * This many messages may wait for their keys even if other channels have used up the memory for
-   * read-ahead.
-   */
+  /** This many messages may wait for their keys even if other channels have used up the memory. */
   static final int WAITING_MIN = 4096;
 
-  /**
-   * The most messages that may wait for their keys, regardless of the heap size. This limits the
-   * time needed to reread the keys after recovery.
-   */
+  /** Caps the messages that wait for their keys, because recovery must reread all of them. */
   static final int WAITING_MAX = 16_000_000;
 
-  /**
-   * Rereading unknown keys pauses while this many messages are ready for delivery, because each of
-   * them occupies a slot.
-   */
+  /** To save memory, recovery pauses rereading while this many messages are ready for delivery. */
   private static final int READY_MAX = 32_768;
 
-  /** If more keys than this wait for a flush, it is worth flushing just to free their memory. */
+  /**
+   * A cursor flush starts early if more keys than this are waiting for it, to free their memory.
+   */
   private static final int UNSTORED_MAX = 4096;
 
-  /**
-   * The maximum number of keys in {@code passed}, the set of keys released since recovery. If it
-   * grows larger, the set is discarded, and recovered messages whose keys have not been reread yet
-   * are assumed to have had no delivery attempts.
-   */
-  static final int PASSED_MAX = 65_536;
+  /** Bounds the memory of {@code releasedSinceRecovery}; a larger set is discarded. */
+  static final int RELEASED_KEYS_MAX = 65_536;
 
   private static final int HASH_BYTES = 64;
 
@@ -84,7 +71,7 @@ public final class KeyOrder {
   private final UnfinishedMessages messages;
   private final Redeliveries redeliveries;
   private final CursorChanges changes;
-  final OffsetSet waiting = new OffsetSet(); // unfinished messages without a slot
+  final OffsetSet waiting = new OffsetSet(); // offsets of messages that wait for their key
   private final OffsetSet unknown = new OffsetSet();
   private final KeyTable keys = new KeyTable(waiting);
   private List<KeyLine> unstored = new ArrayList<>(); // keys that wait for the next flush
@@ -94,15 +81,12 @@ public final class KeyOrder {
   private boolean isOn;
   private LongUnaryOperator hashes = offset -> 1;
   private boolean hasMemory = true;
-  private long stoppedAt = -1; // offset at which full key queues stopped reading; -1 = none
-  private long postponedTo; // rereading keys resumes here, after skipping unreadable messages
+  private long stoppedAt = -1; // where reading stopped because too many messages wait; -1 = none
+  private long postponedTo; // the offset at which rereading of keys resumes
   private long recoveredTo; // the read position at recovery
 
-  /**
-   * The hashes of the keys that have been released since recovery. Null unless the keys of
-   * recovered messages are still being read.
-   */
-  private Set<Long> passed;
+  /** Hashes of the ordering keys released since recovery; null once all keys have been reread. */
+  private Set<Long> releasedSinceRecovery;
 
   /** Called from the ledger's constructor, after the fields read here have been assigned. */
   KeyOrder(ChannelLedger ledger, Order rule) {
@@ -116,17 +100,15 @@ public final class KeyOrder {
   // ---- settings
 
   /**
-   * Sets the function that returns the hash of a message's key, or {@link #NO_KEY}. It is called
-   * only for a message that is being offered or admitted. By default, all messages have the same
+   * Sets the function that maps an offset to the hash of its ordering key, or to {@link #NO_KEY}.
+   * It is called only for messages that are about to be delivered. By default, all messages share a
    * key.
    */
   public void hashes(LongUnaryOperator ofOffset) {
     hashes = ofOffset;
   }
 
-  /**
-   * Changes the ordering settings. Messages in flight are not recalled, even if they share a key.
-   */
+  /** Changes the ordering settings. Messages in flight stay in flight, even if they share a key. */
   public void configure(Order next) {
     boolean areKeysChanged = !next.by().equals(rule.by());
     apply(next);
@@ -169,7 +151,7 @@ public final class KeyOrder {
         + (long) OffsetRanges.RANGE_BYTES * waiting.runs()
         + unknown.heapBytes()
         + keys.heapBytes()
-        + (passed == null ? 0 : (long) HASH_BYTES * passed.size());
+        + (releasedSinceRecovery == null ? 0 : (long) HASH_BYTES * releasedSinceRecovery.size());
   }
 
   // ---- new messages
@@ -198,8 +180,9 @@ public final class KeyOrder {
   }
 
   /**
-   * Accepts the next unread message, which has a key but cannot be delivered now. If its key is not
-   * taken, it becomes the active message, and the caller must give it a slot.
+   * Accepts the next unread message, which has an ordering key but cannot be delivered now. If the
+   * key is in use, the message joins the key's queue. Otherwise it becomes the key's active
+   * message, and the caller must add it to {@code messages}.
    *
    * @return false if reading must stop at this message
    */
@@ -245,15 +228,14 @@ public final class KeyOrder {
 
   /** Whether unread messages cannot be delivered now, even if a consumer is ready. */
   public boolean stopsReading() {
-    return holdsUnread() || isStopped();
+    return blocksUnread() || isStopped();
   }
 
   /**
-   * Whether all unread messages must wait. They wait while the keys of earlier messages are being
-   * reread, and while memory is short because a slow or failing store delays the release of
-   * finished keys.
+   * Whether all unread messages must wait: either the keys of earlier messages are being reread, or
+   * memory is short and many keys are waiting for a slow cursor flush.
    */
-  boolean holdsUnread() {
+  boolean blocksUnread() {
     return (isLearning() && unknown.next(postponedTo) != Long.MAX_VALUE)
         || (!hasMemory && unstored.size() + storing.size() > UNSTORED_MAX);
   }
@@ -268,17 +250,19 @@ public final class KeyOrder {
   }
 
   /**
-   * The consumer capacity reserved for messages that have been read and will soon be deliverable.
-   * Unread messages may not use it. Otherwise, idle consumers would make the channel read its whole
-   * backlog into the key queues while the keys wait for a cursor flush.
+   * The consumer capacity reserved for queued messages that will soon be deliverable. Without this
+   * reservation, consumers would look idle while ordering keys wait for a cursor flush, and the
+   * channel would read its whole backlog.
    */
   int reserved() {
     return isOn ? awaited + redeliveries.untriedQueued() : 0;
   }
 
-  // ---- messages with a slot
+  // ---- messages that have been read
 
-  /** Whether a fetched message may be delivered. If not, it now waits for its key. */
+  /**
+   * Whether a fetched message may be delivered. If not, marks it as waiting for its ordering key.
+   */
   boolean admits(long offset, int slot) {
     if (!isOn) {
       return true;
@@ -286,8 +270,8 @@ public final class KeyOrder {
     if (!unknown.contains(offset)) {
       KeyLine key = keys.of(offset);
       long hash = key == null ? hash(offset) : NO_KEY;
-      // Register the message's key if it is not tracked yet. This happens only for a deferred
-      // message that was parked in the log before the ordering setting changed.
+      // The key is untracked only if the message was deferred before the ordering setting changed.
+      // In that case, register the key now.
       key = hash == NO_KEY ? key : join(hash, offset, true);
       if (key == null || key.active == offset) {
         return true;
@@ -306,7 +290,7 @@ public final class KeyOrder {
     return key;
   }
 
-  /** Whether later messages may have to wait for this one, which must have a slot in the ledger. */
+  /** Whether later messages may have to wait for this one, because it has or may have a key. */
   boolean isOrdered(long offset) {
     return isOn && (keys.of(offset) != null || unknown.contains(offset));
   }
@@ -316,7 +300,7 @@ public final class KeyOrder {
     return blocksOnFailure() && isOrdered(offset);
   }
 
-  /** Records that a message with a slot was finished in any way. */
+  /** Records that a message was finished, so that its key can be released. */
   void finished(long offset) {
     if (isOn) {
       finished(offset, rule.waitsForFlush());
@@ -324,9 +308,9 @@ public final class KeyOrder {
   }
 
   /**
-   * Releases the key of a message that expired before its first delivery, without waiting for a
-   * cursor flush. At one flush per expired message, a busy key might never catch up to the messages
-   * that have not expired.
+   * Releases the key of a message that expired undelivered, without waiting for a cursor flush. If
+   * each expired message needed a flush, a busy key's messages could expire faster than they are
+   * removed.
    */
   void expiresUndelivered(long offset) {
     if (isOn) {
@@ -358,9 +342,10 @@ public final class KeyOrder {
       return true;
     }
     stoppedAt = -1;
-    if (passed != null) {
-      passed.add(key.hash);
-      passed = passed.size() > PASSED_MAX ? null : passed;
+    if (releasedSinceRecovery != null) {
+      releasedSinceRecovery.add(key.hash);
+      releasedSinceRecovery =
+          releasedSinceRecovery.size() > RELEASED_KEYS_MAX ? null : releasedSinceRecovery;
     }
     return false;
   }
@@ -384,11 +369,6 @@ public final class KeyOrder {
   }
 
   // ---- flushes
-
-  /** The number of messages that wait only for the FIN of their predecessor to be stored. */
-  int awaitedCount() {
-    return awaited;
-  }
 
   /** Whether any ordering keys stay locked until the next cursor flush is stored. */
   boolean hasUnstored() {
@@ -440,10 +420,10 @@ public final class KeyOrder {
 
   // ---- learning keys
 
-  /** Completes recovery. The messages without a slot must already be in {@link #waiting}. */
+  /** Completes recovery; {@link #waiting} must already be filled from the stored cursor. */
   void recovered() {
     markUnknown();
-    passed = isLearning() ? new HashSet<>() : null;
+    releasedSinceRecovery = isLearning() ? new HashSet<>() : null;
     recoveredTo = messages.end();
   }
 
@@ -469,7 +449,7 @@ public final class KeyOrder {
     storing = new ArrayList<>();
     awaited = 0;
     stoppedAt = -1;
-    passed = null;
+    releasedSinceRecovery = null;
   }
 
   boolean isLearning() {
@@ -485,10 +465,11 @@ public final class KeyOrder {
   }
 
   /**
-   * Records the keys of the first {@code count} messages that {@link #unknown} returned. Must not
-   * be called if the source of the keys has changed since then.
+   * Records the ordering keys of the first {@code count} messages that {@link #unknown} returned.
+   * Must not be called if the ordering setting has changed since then.
    *
-   * @param keyHashes {@link #NO_KEY} also for messages that are missing or for another channel
+   * @param keyHashes the hash of each message's key; {@link #NO_KEY} if the message has no key, is
+   *     missing, or is addressed to another channel
    */
   public void learn(long[] offsets, long[] keyHashes, int count) {
     LongStream.Builder delivered = LongStream.builder();
@@ -503,8 +484,7 @@ public final class KeyOrder {
       } else if (!unknown.remove(offset)) {
         continue;
       } else if (state == FINISHED && !waiting.contains(offset)) {
-        if (hash != NO_KEY
-            && keys.withHash(hash) == null) { // already finished, but the FIN may not be stored
+        if (hash != NO_KEY && keys.withHash(hash) == null) { // its FIN may not be stored yet
           keys.add(hash, offset);
           finished(offset);
         }
@@ -513,7 +493,10 @@ public final class KeyOrder {
       if (hash == NO_KEY || join(hash, offset, state != FINISHED).active == offset) {
         // Assume an earlier delivery attempt only for the first recovered message of each key,
         // because ordering kept the later ones from being delivered before the restart.
-        boolean isFirst = passed != null && !passed.contains(hash) && offset < recoveredTo;
+        boolean isFirst =
+            releasedSinceRecovery != null
+                && !releasedSinceRecovery.contains(hash)
+                && offset < recoveredTo;
         (isFirst ? delivered : untried).add(offset);
       }
       if (hash == NO_KEY && state == BLOCKED) {
@@ -522,13 +505,13 @@ public final class KeyOrder {
     }
     release(delivered.build().toArray(), PendingMessages.DEFAULT_ATTEMPTS);
     release(untried.build().toArray(), 0);
-    passed = isLearning() ? passed : null;
+    releasedSinceRecovery = isLearning() ? releasedSinceRecovery : null;
     stoppedAt = -1;
   }
 
   /**
-   * Postpones learning the key of a message that {@link #unknown} returned, because it cannot be
-   * read. The keys of all earlier messages must have been learned or postponed.
+   * Postpones rereading the ordering key of an unreadable message. Messages must be passed to this
+   * method or to {@link #learn} in offset order.
    */
   public void postpone(long offset) {
     if (unknown.next(postponedTo) == offset) {
@@ -543,9 +526,9 @@ public final class KeyOrder {
   // ---- removing
 
   /**
-   * Up to {@code max} offsets of stalled messages at or after {@code from}, in ascending order. A
-   * message is stalled if it is blocked, waits for its key, or waits for the delay of a REQ. Such
-   * messages expire only through {@link #expire}.
+   * Lists up to {@code max} stalled messages, starting at offset {@code from}. A message is stalled
+   * if it blocks its ordering key, waits for that key, or waits for a REQ delay. Stalled messages
+   * need a separate TTL check, because they are not being delivered.
    */
   public long[] stalled(long from, int max) {
     LongStream.Builder slotted = LongStream.builder();
@@ -575,10 +558,7 @@ public final class KeyOrder {
     return stalledCount() + redeliveries.requeuedDeferred() > 0;
   }
 
-  /**
-   * Expires messages that {@link #stalled} returned and that are too old, if they are still
-   * stalled.
-   */
+  /** Expires these messages, which {@link #stalled} returned, unless they have resumed since. */
   public void expire(long[] offsets) {
     for (long offset : offsets) {
       if (lose(offset)) {
@@ -595,13 +575,13 @@ public final class KeyOrder {
     return ledger.newMessages.isExpired(bornMillis, nowMillis);
   }
 
-  /** Finishes a message that {@link #stalled} returned, if it is still stalled. */
+  /** Finishes a lost message, if it is still blocking its ordering key or waiting for it. */
   public boolean lose(long offset) {
     return (waiting.contains(offset) || isStalled(messages.state(messages.find(offset))))
         && ledger.drop(offset, Outcome.LOST, 0);
   }
 
-  /** Finishes a message if it waits for its key without a slot; returns whether it did. */
+  /** Finishes a message if it is in {@link #waiting}; returns whether it was. */
   boolean drop(long offset) {
     if (!waiting.remove(offset)) {
       return false;
@@ -611,7 +591,7 @@ public final class KeyOrder {
     return true;
   }
 
-  /** Finishes all messages that wait without a slot, because the channel skips its backlog. */
+  /** Finishes all messages in {@link #waiting}, because the channel skips its backlog. */
   public void skipWaiting() {
     int count = waiting.size();
     if (count > 0) {
@@ -624,9 +604,9 @@ public final class KeyOrder {
   }
 
   /**
-   * Finishes the messages at these offsets that have no slot in the ledger. Returns {@code slotted}
-   * in the order in which the caller must finish them: each key's active message comes last,
-   * because finishing it would release the next queued message for delivery.
+   * Finishes the {@code offsets} that are in {@link #waiting}. The caller passes the remaining
+   * offsets as {@code slotted}, and must finish them in the returned order. Each key's oldest
+   * message comes last, because finishing it would release the key's next message for delivery.
    */
   long[] remove(OffsetRanges offsets, long[] slotted) {
     for (int range = 0; range < offsets.rangeCount(); range++) {
@@ -638,7 +618,7 @@ public final class KeyOrder {
         unknown.remove(at);
       }
     }
-    passed = isLearning() ? passed : null;
+    releasedSinceRecovery = isLearning() ? releasedSinceRecovery : null;
     stoppedAt = -1;
     postponedTo = 0;
     LongPredicate isActive = offset -> keys.of(offset) != null && keys.of(offset).active == offset;
@@ -648,16 +628,16 @@ public final class KeyOrder {
         .toArray();
   }
 
-  /** Drops the messages below an offset. Call this before the ledger frees their slots. */
+  /** Drops the messages below an offset. Call this before removing them from {@code messages}. */
   void removeBelow(long floor) {
     int before = waiting.size();
     waiting.removeBelow(floor);
     unknown.removeBelow(floor);
     postponedTo = 0;
-    passed = isLearning() ? passed : null;
+    releasedSinceRecovery = isLearning() ? releasedSinceRecovery : null;
     keys.wentStale((long) before - waiting.size());
     if (isOn) {
-      // Finish queued messages first, because finishing an active message activates the next.
+      // Finish each key's oldest message last, because that releases the next message.
       LongStream.Builder active = LongStream.builder();
       messages.forEach(
           (offset, slots, index) -> {
@@ -673,8 +653,8 @@ public final class KeyOrder {
   }
 
   /**
-   * Removes the messages at or after an offset, whose slots must already have been freed. The keys
-   * of the remaining messages become unknown and are reread.
+   * Forgets the messages at or after an offset. The caller must first remove them from {@code
+   * messages}. The ordering keys of the remaining messages will be reread.
    */
   void removeFrom(long from) {
     waiting.removeFrom(from);
@@ -689,7 +669,6 @@ public final class KeyOrder {
     return waiting.size() + messages.count(WAITING_FOR_KEY);
   }
 
-  /** See {@link LedgerView#processable}. */
   long processable(long unread) {
     long inFlight = ledger.inFlightCount();
     long known = inFlight + ledger.readyCount() + awaited;
@@ -697,14 +676,13 @@ public final class KeyOrder {
     if (isOn && (hasOneKey() ? blockedCount() + ledger.deferredCount() > 0 : isStopped())) {
       possible = 0;
     } else if (isOn && inFlight == 0) {
-      possible = Math.min(1, unread); // one consumer is enough to discover the unread keys
+      possible = Math.min(1, unread); // keys of unread messages are unknown, so assume one key
     }
     boolean needsReading = isLearning() || redeliveries.unreadable.size() > 0;
     long all = Math.max(known + possible, needsReading ? 1 : 0);
     return isOn && hasOneKey() ? Math.min(1, all) : all;
   }
 
-  /** See {@link LedgerView#blockedDepth}. */
   long blockedDepth(long depth) {
     if (blockedCount() == 0) {
       return 0;
@@ -714,7 +692,7 @@ public final class KeyOrder {
     return unread + stalledCount() - Math.max(next, isLearning() ? 1 : 0);
   }
 
-  /** The number of messages that block their key. */
+  /** The number of permanently failed messages, which block their keys until an operator acts. */
   public int blockedCount() {
     return messages.count(BLOCKED);
   }
@@ -724,10 +702,7 @@ public final class KeyOrder {
     return waitingCount() + messages.count(BLOCKED);
   }
 
-  /**
-   * The first offset at or after {@code from} that will be fetched when its key is released;
-   * Long.MAX_VALUE if there is none.
-   */
+  /** The first offset from {@code from} on that waits for its key; Long.MAX_VALUE if none does. */
   public long nextWaiting(long from) {
     return waiting.isEmpty() ? Long.MAX_VALUE : waiting.next(from);
   }

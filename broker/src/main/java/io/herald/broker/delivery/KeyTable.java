@@ -6,11 +6,10 @@ import java.util.Map;
 
 /**
  * The ordering keys that have unfinished messages. A key can be looked up by its hash, or by the
- * offset of any of its messages that has a slot in {@link UnfinishedMessages}.
+ * offset of any of its messages that is in {@link UnfinishedMessages}.
  *
- * <p>A waiting message that expires or is dropped leaves a stale entry in its key's queue, because
- * finding the entry would require a search. Stale entries are skipped, and purged once they
- * outnumber the others.
+ * <p>A waiting message that expires or is dropped stays in its key's queue, because removing it
+ * would require a search. Such stale entries are skipped, and purged once they are the majority.
  */
 final class KeyTable {
   /** Heap size of a key, including its entries in both maps. */
@@ -18,7 +17,7 @@ final class KeyTable {
 
   private static final int OFFSET_BYTES = 64;
 
-  private final OffsetSet waiting; // the queued messages that have no slot
+  private final OffsetSet waiting; // queued messages that are tracked only by offset
   private Map<Long, KeyLine> byHash = new HashMap<>();
   private Map<Long, KeyLine> byOffset = new HashMap<>();
   private int sizeMax; // peak number of keys since the maps were allocated
@@ -41,17 +40,15 @@ final class KeyTable {
     return (long) KEY_BYTES * byHash.size() + (long) OFFSET_BYTES * byOffset.size() + queueBytes;
   }
 
-  /** The key with this hash, or null. */
   KeyLine withHash(long hash) {
     return byHash.get(hash);
   }
 
-  /** The ordering key of a message that has a slot in the ledger; null if it has none. */
+  /** The ordering key of a message; null if it has none or is in {@link #waiting}. */
   KeyLine of(long offset) {
     return byOffset.get(offset);
   }
 
-  /** Adds a key with its active message. */
   KeyLine add(long hash, long offset) {
     KeyLine key = new KeyLine(hash, offset);
     byHash.put(hash, key);
@@ -60,7 +57,6 @@ final class KeyTable {
     return key;
   }
 
-  /** Adds a message to the end of a key's queue. */
   void enqueue(KeyLine key, long offset, boolean hasSlot) {
     queueBytes -= key.queueBytes();
     key.add(offset);
@@ -75,7 +71,9 @@ final class KeyTable {
     return byOffset.remove(offset);
   }
 
-  /** Makes a key's next message the active one; removes the key and returns false if none waits. */
+  /**
+   * Moves a key on to its next queued message; removes the key and returns false if it has none.
+   */
   boolean advance(KeyLine key) {
     queueBytes -= key.queueBytes();
     while (key.size() > 0) {
@@ -116,7 +114,6 @@ final class KeyTable {
     }
   }
 
-  /** Shrinks the hash tables if they are mostly empty. */
   void shrink() {
     if (sizeMax > 4096 && byHash.size() < sizeMax / 16) {
       byHash = new HashMap<>(byHash);

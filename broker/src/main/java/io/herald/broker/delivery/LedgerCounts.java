@@ -26,10 +26,7 @@ import java.util.List;
  * @param readOffset the next unread offset
  * @param unfinished the unfinished messages between these two offsets, except parked ones
  * @param parked deferred messages that wait in the log; {@code deferred} includes them
- * @param inFlight messages that consumers have in flight
  * @param waiting messages waiting for redelivery or for their key, being fetched, or blocked
- * @param deadLettering messages that are being moved to the dead-letter topic
- * @param differences empty if everything is consistent
  */
 public record LedgerCounts(
     long ackFloor,
@@ -42,18 +39,15 @@ public record LedgerCounts(
     long deadLettering,
     List<Difference> differences) {
 
-  /**
-   * The number of finished messages at or after this offset, which must not exceed the ack floor.
-   */
+  /** Counts the finished messages from {@code startOffset}, which must be at most the ack floor. */
   public long finishedFrom(long startOffset) {
     return readOffset - startOffset - unfinished.offsetCount() - parked;
   }
 
   /**
-   * All discrepancies, including those with the stored cursor.
+   * All discrepancies, including those between the state in memory and the stored cursor.
    *
-   * @param isFlushed whether all changes are stored; otherwise the cursor may lack recently
-   *     finished messages
+   * @param isFlushed false if the cursor may lack recently finished messages
    */
   public List<Difference> against(CursorState cursor, boolean isFlushed) {
     long to = Math.max(readOffset, cursor.readTo());
@@ -74,17 +68,10 @@ public record LedgerCounts(
     }
   }
 
-  /**
-   * A discrepancy between two sources that should agree about the same messages.
-   *
-   * @param offsets the affected messages; empty if only counts differ
-   */
+  /** A discrepancy and the affected messages; {@code offsets} is empty if only counts differ. */
   public record Difference(String what, OffsetRanges offsets) {}
 
-  /**
-   * Checks every unfinished message against the queues, counters and consumers that delivery uses.
-   * Scans all unfinished messages and sorts the waiting ones.
-   */
+  /** Checks every unfinished message against the queues, counters and consumers. */
   static final class Audit {
     private final ChannelLedger ledger;
 
@@ -93,16 +80,16 @@ public record LedgerCounts(
     private final OffsetRanges.Builder deferred = new OffsetRanges.Builder(16);
     private final OffsetRanges.Builder strays = new OffsetRanges.Builder(0);
     private final List<Difference> differences = new ArrayList<>();
-    private final int[] held; // in-flight counts, indexed by consumer slot
+    private final int[] inFlightTo; // indexed like the dispatcher's consumers
     private long fetching;
-    private long stalled; // blocked, or waiting for their key
+    private long stalled; // messages that the ordering of their key keeps from being delivered
     private long inFlight;
     private final OffsetRanges.Builder spent = new OffsetRanges.Builder(16);
     private long deadLettering;
 
     Audit(ChannelLedger ledger) {
       this.ledger = ledger;
-      this.held = new int[ledger.dispatcher.slotCount()];
+      this.inFlightTo = new int[ledger.dispatcher.slotCount()];
     }
 
     LedgerCounts counts() {
@@ -119,10 +106,10 @@ public record LedgerCounts(
       compare("unfinished", all.offsetCount(), ledger.messages.count());
       compare("being fetched", fetching, ledger.messages.count(FETCHING));
       compare("in flight", inFlight, ledger.window.count());
-      for (int slot = 0; slot < held.length; slot++) {
+      for (int slot = 0; slot < inFlightTo.length; slot++) {
         ConsumerShare consumer = ledger.dispatcher.at(slot);
         if (consumer != null) {
-          compare("in flight with consumer " + consumer.id, held[slot], consumer.inFlight);
+          compare("in flight with consumer " + consumer.id, inFlightTo[slot], consumer.inFlight);
         }
       }
       long floor = ledger.messages.floor();
@@ -158,10 +145,12 @@ public record LedgerCounts(
         case IN_FLIGHT -> {
           inFlight++;
           int consumer = slots.consumer[i];
-          if (consumer < 0 || consumer >= held.length || ledger.dispatcher.at(consumer) == null) {
+          if (consumer < 0
+              || consumer >= inFlightTo.length
+              || ledger.dispatcher.at(consumer) == null) {
             strays.append(offset, offset + 1);
           } else {
-            held[consumer]++;
+            inFlightTo[consumer]++;
           }
         }
         default -> throw new AssertionError("state " + slots.state[i]);

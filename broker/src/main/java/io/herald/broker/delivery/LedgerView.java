@@ -9,11 +9,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * A read-only view of a ledger: the state of any message, and lists of messages in a given state.
- * The cost of a list is proportional to its length; for in-flight messages, all unfinished messages
- * before the last listed one are scanned.
- */
+/** A read-only view of a ledger: the state of any message, and lists of messages by state. */
 public final class LedgerView {
   private final ChannelLedger ledger;
   private final UnfinishedMessages messages;
@@ -23,7 +19,7 @@ public final class LedgerView {
     this.messages = ledger.messages;
   }
 
-  /** The state of the message at this offset. An unread message may not exist yet. */
+  /** The state of the message at this offset. An offset past the log's end counts as unread. */
   public MessageState at(long offset) {
     if (offset >= messages.end()) {
       return ledger.newMessages.isCancelled(offset) ? MessageState.FINISHED : MessageState.UNREAD;
@@ -46,8 +42,8 @@ public final class LedgerView {
   }
 
   /**
-   * The first offset at or after {@code from} that is unread or unfinished, except parked messages.
-   * The cost does not depend on how many offsets are skipped.
+   * The first unread or unfinished offset at or after {@code from}. Ignores deferred messages that
+   * are stored only in the log and are not tracked in memory.
    */
   public long nextUnfinished(long from) {
     return from >= messages.end()
@@ -94,10 +90,7 @@ public final class LedgerView {
     return ledger.redeliveries.deferred.first(max);
   }
 
-  /**
-   * Up to {@code max} offsets that can be redelivered now: those being fetched, then the waiting
-   * ones in order. Unread messages follow, starting at {@link ChannelLedger#readOffset}.
-   */
+  /** Up to {@code max} offsets that await redelivery: those being fetched, then the queued ones. */
   public long[] waiting(int max) {
     int fetchingMax = Math.min(max, messages.count(MessageSlots.FETCHING));
     long[] fetching = messages.first(fetchingMax, MessageSlots.FETCHING);
@@ -107,7 +100,6 @@ public final class LedgerView {
     return both;
   }
 
-  /** Statistics of ordered delivery, computed in constant time. */
   public Ordering ordering() {
     return ledger.order.totals();
   }
@@ -126,9 +118,8 @@ public final class LedgerView {
   }
 
   /**
-   * How many messages in the channel's depth could not be delivered even with more consumers; 0
-   * unless a failed message blocks its key. This constant-time estimate also includes the messages
-   * queued behind an in-flight message, except for the next one of each key.
+   * Estimates how many messages of the channel's depth wait behind a blocked ordering key; 0 if no
+   * key is blocked. To run in constant time, it also counts most messages that wait for other keys.
    */
   public long blockedDepth(long depth) {
     return ledger.order.blockedDepth(depth);
@@ -194,37 +185,27 @@ public final class LedgerView {
   public record Ordering(
       int activeKeys, long waitingForKey, int blockedKeys, boolean isLimitReached) {}
 
-  /**
-   * The messages of one key.
-   *
-   * @param activeOffset the message that the others wait for
-   * @param waiting the number of messages that have been read and wait for it
-   */
+  /** One ordering key: its current message, and how many messages are queued behind it. */
   public record KeyQueue(long activeOffset, long waiting, boolean isBlocked) {}
 
   /**
-   * The state of a message in a channel.
+   * The state of a message in a channel. Times are in epoch milliseconds, and fields that do not
+   * apply are 0.
    *
-   * @param attempts number of deliveries, up to 65,535; 0 if no longer known
-   * @param consumer the consumer that has it in flight; otherwise 0
-   * @param sinceMillis when it was delivered, in epoch milliseconds; 0 unless it is in flight
-   * @param untilMillis when it times out (in flight) or is due (deferred), in epoch milliseconds;
-   *     otherwise 0
+   * @param sinceMillis when it was delivered, if it is in flight
+   * @param untilMillis when it times out (in flight) or is due (deferred)
    */
   public record MessageState(
       Place place, int attempts, long consumer, long sinceMillis, long untilMillis) {
 
     /** The states; the package description shows the transitions. */
     public enum Place {
-      /** Not read yet; earlier messages come first. */
       UNREAD,
       /** Waiting for redelivery: requeued, timed out or due. */
       WAITING,
       /** Waiting for an earlier message with the same key. */
       WAITING_FOR_KEY,
-      /**
-       * Has failed, and blocks later messages with its key until an operator retries or skips it.
-       */
+      /** Has failed, and blocks its ordering key until an operator retries or skips it. */
       BLOCKED,
       /** Being read from the log for delivery. */
       FETCHING,

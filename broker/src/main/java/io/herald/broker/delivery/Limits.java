@@ -17,8 +17,7 @@ public record Limits(
    *
    * @param after once this many are in memory, further messages are parked
    * @param loadedMax parked messages are preloaded until this many are in memory
-   * @param spanOffsets number of offsets per span; the whole span is reread to load any of its
-   *     messages
+   * @param spanOffsets how many consecutive offsets are tracked and reread as one unit
    */
   public record Parking(int after, int loadedMax, int spanOffsets) {
     public static final Parking DEFAULT = new Parking(2048, 65_536, 4096);
@@ -30,7 +29,6 @@ public record Limits(
     }
   }
 
-  /** Limits with {@link Parking#DEFAULT}. */
   public Limits(int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis) {
     this(maxDeferred, maxMsgTimeoutMillis, maxReqTimeoutMillis, Parking.DEFAULT);
   }

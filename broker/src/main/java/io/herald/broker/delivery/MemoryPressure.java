@@ -18,16 +18,10 @@ public enum MemoryPressure {
   /** The budget is exceeded. Each channel gets just enough to make progress. */
   EXCEEDED(4, 4);
 
-  /**
-   * Maximum number of messages deferred by REQ. The same limit applies separately to messages that
-   * were published as deferred and have been loaded from the log into memory.
-   */
+  /** The most deferred messages in memory. REQ and deferred publishes each have this limit. */
   final int deferredMax;
 
-  /**
-   * Maximum number of messages in flight or waiting for redelivery; at this limit, no new messages
-   * are delivered.
-   */
+  /** With this many messages in flight or awaiting redelivery, no new messages are delivered. */
   final int activeMax;
 
   MemoryPressure(int deferredMax, int activeMax) {
@@ -35,7 +29,6 @@ public enum MemoryPressure {
     this.activeMax = activeMax;
   }
 
-  /** The pressure when {@code bytes} of a budget of {@code bytesMax} are in use. */
   public static MemoryPressure of(long bytes, long bytesMax) {
     if (bytes <= bytesMax / 2) {
       return NONE;
@@ -45,7 +38,6 @@ public enum MemoryPressure {
     return bytes <= bytesMax ? SEVERE : EXCEEDED;
   }
 
-  /** Whether the budget is nearly full, or exceeded. */
   boolean isSevere() {
     return compareTo(SEVERE) >= 0;
   }

@@ -27,10 +27,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private final ParkedMessages parked;
   private final KeyOrder order;
 
-  /**
-   * Messages that were cancelled or redriven before the channel read them. They are stored as
-   * finished messages beyond the read position.
-   */
+  /** Messages that were cancelled or redriven before the channel read them. */
   final TreeSet<Long> cancelled = new TreeSet<>();
 
   private long ttlMillis; // 0 = messages never expire
@@ -60,16 +57,11 @@ final class NewMessages implements Dispatcher.Allotment {
     ttlMillis = millis;
   }
 
-  /**
-   * Whether a message has expired.
-   *
-   * @param bornMillis when it was published or, if it was deferred, when it was due
-   */
+  /** Whether a message that was published or became due at {@code bornMillis} is past the TTL. */
   boolean isExpired(long bornMillis, long nowMillis) {
     return ttlMillis > 0 && bornMillis <= nowMillis - ttlMillis;
   }
 
-  /** See {@link ChannelLedger#offer}. */
   int offer(
       long base,
       int count,
@@ -113,12 +105,9 @@ final class NewMessages implements Dispatcher.Allotment {
     return (int) (Math.min(at, end) - base);
   }
 
-  /**
-   * Whether new messages must wait, because earlier ones may have the same key, or because too many
-   * have failed or are in flight.
-   */
+  /** Whether new messages must wait for ordering keys, or because too many are unfinished. */
   private boolean mustWait() {
-    return order.holdsUnread() || redeliveries.isFull();
+    return order.blocksUnread() || redeliveries.isFull();
   }
 
   private boolean yields(long taken) {
@@ -129,7 +118,7 @@ final class NewMessages implements Dispatcher.Allotment {
     return Math.max(0, Math.min(window.capacity() - order.reserved(), redeliveries.roomForNew()));
   }
 
-  /** Accepts consecutive messages that are due; returns how many. */
+  /** Distributes consecutive messages to the consumers; returns how many were accepted. */
   private int share(long first, int count) {
     if (!order.isOn()) {
       return dispatcher.share(first, count, capacity(), this);
@@ -166,15 +155,13 @@ final class NewMessages implements Dispatcher.Allotment {
     return unkeyedCount;
   }
 
-  /**
-   * Accepts a message that was published as deferred, unless it is due and there is no capacity.
-   */
+  /** Accepts a deferred publish; returns false if there is no room to deliver or queue it now. */
   private boolean takeDeferred(long offset, long storedDue, long publishedMillis) {
     long due = redeliveries.capped(storedDue, now);
     long hash = order.hash(offset);
     boolean hasKey = hash != KeyOrder.NO_KEY;
     if (due != storedDue || hasKey) {
-      parked.close(); // so that the growing span of parked messages cannot include it
+      parked.close(); // this message must not join a range of parked messages
     }
     if (!hasKey && parked.park(offset, due, now)) {
       countIfUnkeyed(hash);
@@ -184,7 +171,7 @@ final class NewMessages implements Dispatcher.Allotment {
     } else if (due <= now) {
       return share(offset, 1) == 1;
     } else if (order.isTaken(hash)) {
-      return order.accept(hash); // it will be deferred once its key is released
+      return order.accept(hash); // the message is deferred later, when its key is free
     } else if (hasKey && !order.accept(hash)) {
       return false;
     }
@@ -216,7 +203,7 @@ final class NewMessages implements Dispatcher.Allotment {
     skip(upTo);
   }
 
-  /** Counts unread messages as skipped, except cancelled ones; returns how many were skipped. */
+  /** Marks the unread messages as skipped, except canceled ones, and returns their number. */
   long skip(OffsetRanges unread) {
     long count = 0;
     for (int range = 0; range < unread.rangeCount(); range++) {
@@ -233,11 +220,7 @@ final class NewMessages implements Dispatcher.Allotment {
     return count;
   }
 
-  /**
-   * Cancels an unread message.
-   *
-   * @return false if too many unread messages have already been cancelled
-   */
+  /** Cancels an unread message; returns false if too many have already been cancelled. */
   boolean cancel(long offset) {
     if (cancelled.contains(offset)) {
       return true;
@@ -251,7 +234,6 @@ final class NewMessages implements Dispatcher.Allotment {
     return true;
   }
 
-  /** How many more messages can be cancelled ahead of the read position. */
   long roomForCancelled() {
     long max = Math.min(limits.maxDeferred(), redeliveries.pressure.deferredMax);
     return Math.max(0, max - cancelled.size());
@@ -267,7 +249,6 @@ final class NewMessages implements Dispatcher.Allotment {
     passCancelled();
   }
 
-  /** Clears the cancellations, because the channel restarts at another offset. */
   void restarted() {
     cancelled.clear();
   }

@@ -85,7 +85,6 @@ final class OffsetSet {
     return indexIn(chunkOf(offset), offset) >= 0;
   }
 
-  /** Removes an offset; returns whether it was present. */
   boolean remove(long offset) {
     Chunk chunk = chunkOf(offset);
     int index = indexIn(chunk, offset);
@@ -107,7 +106,7 @@ final class OffsetSet {
   void removeBelow(long floor) {
     while (first() < floor) {
       Chunk chunk = chunks.firstEntry().getValue();
-      remove(chunk.at(chunk.ceiling(floor) - 1)); // backwards, to copy less
+      remove(chunk.at(chunk.ceiling(floor) - 1)); // removing from the end shifts fewer entries
     }
   }
 

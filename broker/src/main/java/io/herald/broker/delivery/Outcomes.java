@@ -10,21 +10,18 @@ import java.util.Map;
 
 /**
  * Remembers how a channel's messages ended, for tracing. Every outcome except a FIN is recorded, so
- * a FIN costs nothing, and a message without a record must have been finished by a consumer. The
- * exception is old messages, which ended before the ledger was created or whose records may have
- * been evicted: their outcome is unknown. Not persisted, and not thread-safe.
+ * a FIN costs nothing, and a recent message without a record was finished by a consumer. Records
+ * are bounded and not persisted, so the outcome of old messages is unknown. Not thread-safe.
  */
 public final class Outcomes {
-  /** The number of runs of consecutive messages that are retained for each outcome. */
+  /** How many offset ranges are remembered for each outcome; the oldest is forgotten first. */
   static final int RUNS_MAX = 256;
 
   private static final int RUN_BYTES = 48;
 
   /** How a message ended. If several outcomes are recorded for it, the one declared first wins. */
   public enum Outcome {
-    /**
-     * Finished after so many attempts that the client library probably discarded it unprocessed.
-     */
+    /** Finished after so many attempts that the client library probably discarded it. */
     GAVE_UP,
     CANCELED,
     /** A dead letter that was sent back to its channel. */

@@ -18,35 +18,34 @@ import java.util.stream.IntStream;
 /**
  * Messages that were published as deferred and wait in the log instead of in memory (decision 41).
  * One {@link DeferredSpan} represents thousands of them, as a range of offsets and the earliest due
- * time, called the span's <em>line</em>. Shortly before a span's first message is due, the channel
- * rereads the span's offsets ({@link Scan}). The earliest messages are loaded into the ledger as
- * ordinary deferred messages, and the line moves up to the next due time.
+ * time. Shortly before that time, the channel rereads the range ({@link Scan}), loads the earliest
+ * messages into the ledger as ordinary deferred messages, and raises the span's due time.
  *
  * <pre>
  *   due ^    p      p  |  p     p |       p = parked
  *       |  p   p  p    |    p     |
- *       | -------------|  p    p  |       below a span's line, messages are in the ledger
- *       |   x    x     | ---------|       or finished
- *       +--- span -----+-- span --+--> offset
+ *       | -------------|  p    p  |       x = due before the span's due time, so it is in
+ *       |   x    x     | ---------|           the ledger or finished
+ *       +--- span -----+-- span --+--&gt; offset
  * </pre>
  *
  * <p>Within a span's offsets, only the due time determines whether a message is parked. While the
- * newest span is open (still growing), it must therefore include every message above its line, and
- * its line must stay above every message that it does not include.
+ * newest span is growing, it must therefore include every message that is due at or after its due
+ * time, and its due time must stay later than that of every message that it does not include.
  */
 public final class ParkedMessages {
-  /** How early a span of parked messages is read from the log, before its first one is due. */
+  /** Deferred messages are loaded from the log this long before they are due. */
   static final long LEAD_MILLIS = 1_000;
 
   /**
-   * If memory allows, a scan preloads the parked messages that are due within 1/n of the time until
-   * the last message of their span is due. This constant is n.
+   * Limits how far ahead deferred messages are preloaded from the log. The time until a span's last
+   * message is due is divided by this number.
    */
   private static final int HORIZON_PARTS = 8;
 
   private static final long HORIZON_MIN_MILLIS = 10_000;
 
-  /** Parked messages are preloaded from the log only if this many of them fit in memory. */
+  /** Preloading from the log starts only if memory has room for this many deferred messages. */
   private static final int LOAD_MIN = 256;
 
   /** Heap size of a span, including its entries in the indexes and in the stored cursor. */
@@ -71,10 +70,10 @@ public final class ParkedMessages {
   private long count;
   private long dueCount; // messages in the spans whose messages are all due
   private long cancelledRanges;
-  private DeferredSpan open; // the last span, while it may grow; otherwise null
-  private DeferredSpan added; // what the current batch adds to the open span; null = nothing
-  private long outsideDueMillis; // latest due time of any message not parked in the open span
-  private long checkedMillis; // when scans were last considered
+  private DeferredSpan growing; // the newest span, while messages may be added; else null
+  private DeferredSpan added; // messages parked from the current batch, or null
+  private long outsideDueMillis; // latest due time of messages left out of the growing span
+  private long checkedMillis; // the current time, as last passed to timeIs()
   private Scan scan; // null = no scan in progress, or its result is invalid
   private OffsetRanges unstored = OffsetRanges.EMPTY;
 
@@ -93,15 +92,11 @@ public final class ParkedMessages {
     return count == 0;
   }
 
-  /** The number of parked messages, due or not. */
   public long count() {
     return count;
   }
 
-  /**
-   * The number of parked messages known to be due. More may be due in spans that also contain later
-   * messages.
-   */
+  /** A lower bound for the number of deferred messages in the log that are due. */
   public long dueCount(long nowMillis) {
     while (!byLastDue.isEmpty() && byLastDue.first().lastDueMillis() <= nowMillis) {
       dueCount += byLastDue.pollFirst().count();
@@ -110,7 +105,7 @@ public final class ParkedMessages {
   }
 
   /**
-   * Whether a message is parked.
+   * Whether a message is deferred and waits in the log instead of in memory.
    *
    * @param dueMillis its due time in the log; 0 if it has none, or is for another channel
    */
@@ -119,7 +114,6 @@ public final class ParkedMessages {
     return span != null && span.getValue().contains(offset, dueMillis);
   }
 
-  /** All spans, sorted by offset. */
   public List<DeferredSpan> spans() {
     return List.copyOf(spans.values());
   }
@@ -136,77 +130,77 @@ public final class ParkedMessages {
   // ---- parking
 
   /**
-   * Called at the start of {@link ChannelLedger#offer}. Returns a cutoff time, at most {@code
-   * dueMillis}: for each deferred message that is due after it, the caller must call {@link #park}
-   * or {@link #close}.
+   * Returns the latest due time, at most {@code dueMillis}, that the caller may handle without
+   * telling this class. For each new deferred message that is due later, the caller must call
+   * {@link #park} or {@link #close}.
    */
   long passUpTo(long dueMillis) {
-    if (open == null) {
+    if (growing == null) {
       return dueMillis;
     }
-    long passed = Math.min(dueMillis, open.dueMillis() - 1);
+    long passed = Math.min(dueMillis, growing.dueMillis() - 1);
     outsideDueMillis = Math.max(outsideDueMillis, passed);
     return passed;
   }
 
   /**
-   * Parks the next unread message, which leaves it in the log until it is due. Returns false if the
-   * caller must handle the message instead, because it is already due or fits in memory.
+   * Parks the next unread message, so that it stays in the log until it is due. Returns false
+   * without parking it if it is already due or fits in memory; the caller must then handle it.
    */
   boolean park(long offset, long due, long now) {
     MemoryPressure pressure = redeliveries.pressure;
-    if (open != null && offset - open.from() >= limits.spanOffsets() && !pressure.isSevere()) {
+    if (growing != null
+        && offset - growing.from() >= limits.spanOffsets()
+        && !pressure.isSevere()) {
       close();
     }
-    if (open != null && (due >= lineMillis() || (due > now && due > outsideDueMillis))) {
+    if (growing != null && (due >= earliestDueMillis() || (due > now && due > outsideDueMillis))) {
       DeferredSpan one = DeferredSpan.of(offset, due);
       added = added == null ? one : added.and(one);
-    } else if (due <= now || (open != null ? room() > 0 : hasRoomForNew(pressure))) {
+    } else if (due <= now || (growing != null ? room() > 0 : hasRoomForNew(pressure))) {
       outsideDueMillis = Math.max(outsideDueMillis, due);
       return false;
     } else {
       close();
-      open = DeferredSpan.of(offset, due);
+      growing = DeferredSpan.of(offset, due);
       outsideDueMillis = now;
-      put(open);
-      changed(open);
+      put(growing);
+      changed(growing);
     }
     messages.append(1, FINISHED, 0, -1, 0, 0);
     return true;
   }
 
-  private long lineMillis() {
-    return added == null ? open.dueMillis() : Math.min(open.dueMillis(), added.dueMillis());
+  private long earliestDueMillis() {
+    return added == null ? growing.dueMillis() : Math.min(growing.dueMillis(), added.dueMillis());
   }
 
-  /**
-   * Whether a deferred publish may stay in memory. Such messages can always wait in the log
-   * instead, so they are parked as soon as half of the memory budget is in use.
-   */
+  /** Whether a deferred publish may stay in memory, instead of being reread when it is due. */
   private boolean hasRoomForNew(MemoryPressure pressure) {
     return pressure == MemoryPressure.NONE && redeliveries.untriedCount() < limits.after();
   }
 
-  /** Called after a batch has been offered; updates the indexes once for the whole batch. */
+  /** Ends a batch, and adds the messages that were parked from it to the newest span. */
   void offered() {
     if (added == null) {
       return;
     }
-    if (scan != null && scan.span.from() == open.from()) {
+    if (scan != null && scan.span.from() == growing.from()) {
       scan.added = scan.added == null ? added : scan.added.and(added);
     }
-    DeferredSpan grown = open.and(added);
+    DeferredSpan grown = growing.and(added);
     added = null;
-    replace(open, grown);
+    replace(growing, grown);
   }
 
   /**
-   * Stops adding messages to the newest span. Call this before skipping a message without checking
-   * its due time, or the span could grow over that message and treat it as parked.
+   * Stops extending the newest range of parked messages. Call this before skipping a message
+   * without checking its due time, or the range could grow over that message and treat it as
+   * parked.
    */
   void close() {
     offered();
-    open = null;
+    growing = null;
   }
 
   // ---- loading
@@ -236,7 +230,7 @@ public final class ParkedMessages {
     return hasWrongTime(byDue.last()) ? byDue.last() : byDue.first();
   }
 
-  /** When the next scan should start; Long.MAX_VALUE = not until the state changes. */
+  /** The time at which to load more messages from the log; Long.MAX_VALUE = none is planned. */
   private long nextScanMillis() {
     if (byDue.isEmpty() || scan != null) {
       return Long.MAX_VALUE;
@@ -245,8 +239,7 @@ public final class ParkedMessages {
     if (room() >= loadMin()) {
       return due - LEAD_MILLIS;
     }
-    // Even at the memory limit, load a few messages if they are due and consumers would otherwise
-    // run out.
+    // Even at the memory limit, load a few due messages if consumers would otherwise be idle.
     boolean isNeeded = dispatcher.consumerCount() > 0 && redeliveries.needsUntried(loadMin());
     return isNeeded ? due : Long.MAX_VALUE;
   }
@@ -258,8 +251,8 @@ public final class ParkedMessages {
   }
 
   /**
-   * Starts loading messages from the span that is due first; returns null if it is too early.
-   * Report the outcome with {@link #load}, {@link #abandon} or {@link #unreadable}.
+   * Starts loading the deferred messages that are due first from the log; returns null if it is too
+   * early. Report the outcome with {@link #load}, {@link #abandon} or {@link #unreadable}.
    */
   public Scan beginScan(long nowMillis) {
     timeIs(nowMillis);
@@ -281,7 +274,6 @@ public final class ParkedMessages {
     return scan;
   }
 
-  /** Abandons a failed scan, so that another can start. */
   public void abandon(Scan failed) {
     if (failed.equals(scan)) {
       scan = null;
@@ -289,9 +281,8 @@ public final class ParkedMessages {
   }
 
   /**
-   * Abandons a scan that cannot read the offsets from its position up to {@code to}. That part of
-   * the span is not scanned again until {@link ChannelLedger#readable} is called. The rest is
-   * loaded as usual.
+   * Abandons a scan that cannot read the offsets from its position up to {@code to}. Later scans
+   * leave out these offsets until {@link ChannelLedger#readable} is called.
    */
   public void unreadable(Scan failed, long to) {
     if (!failed.equals(scan)) {
@@ -320,11 +311,8 @@ public final class ParkedMessages {
   }
 
   /**
-   * Loads the earliest messages that a scan has found, unless their span has changed in the
-   * meantime.
-   *
-   * @param done a scan that has received all stored batches of its span
-   * @return the number of messages that were missing from the log
+   * Loads the messages found by a completed scan into the channel's ledger, unless the scan has
+   * been invalidated. Returns the number of expected messages that were missing from the log.
    */
   public long load(Scan done) {
     if (!done.equals(scan)) {
@@ -339,12 +327,12 @@ public final class ParkedMessages {
           message.from(), redeliveries.capped(message.dueMillis(), checkedMillis));
       changes.changed(message.from());
       outsideDueMillis =
-          isOpen(done.span) ? Math.max(outsideDueMillis, message.dueMillis()) : outsideDueMillis;
+          isGrowing(done.span) ? Math.max(outsideDueMillis, message.dueMillis()) : outsideDueMillis;
     }
     DeferredSpan current = spans.get(done.span.from());
     DeferredSpan rest = done.rest;
-    if (isOpen(current) && !current.cancelled().isEmpty()) {
-      open = null; // stop growing: cancellations past its new end are dropped below
+    if (isGrowing(current) && !current.cancelled().isEmpty()) {
+      growing = null; // stop growing, or canceled messages could be parked again
     }
     replace(current, rest == null ? null : withCancelled(rest, current.cancelled()));
     return missing;
@@ -374,14 +362,12 @@ public final class ParkedMessages {
     replace(span, span.count() == 1 && !span.isEstimate() ? null : span.without(offset));
   }
 
-  /** The number of messages below an offset; an estimate if the offset falls within a span. */
+  /** Estimates the number of parked messages below an offset. */
   long countBelow(long offset) {
     return count - DeferredSpan.count(DeferredSpan.within(spans(), offset, Long.MAX_VALUE));
   }
 
-  /**
-   * The number of parked messages at these offsets; an estimate if they cover only part of a span.
-   */
+  /** Estimates the number of parked messages at these offsets. */
   long countWithin(OffsetRanges offsets) {
     List<DeferredSpan> all = spans();
     return IntStream.range(0, offsets.rangeCount())
@@ -411,8 +397,8 @@ public final class ParkedMessages {
       if (span.to() > floor) {
         replace(span, span.within(floor, Long.MAX_VALUE));
       } else {
-        open = isOpen(span) ? null : open;
-        remove(span); // no need to store this: the stored ack floor passes the span
+        growing = isGrowing(span) ? null : growing;
+        remove(span); // needs no flush, because the stored ack floor will pass these offsets
       }
     }
     unstored = unstored.within(floor, Long.MAX_VALUE);
@@ -436,13 +422,13 @@ public final class ParkedMessages {
 
   // ---- indexes
 
-  private boolean isOpen(DeferredSpan span) {
-    return open != null && open.from() == span.from();
+  private boolean isGrowing(DeferredSpan span) {
+    return growing != null && growing.from() == span.from();
   }
 
   /** Replaces a span; {@code next} is null if nothing is left of it. */
   private void replace(DeferredSpan span, DeferredSpan next) {
-    open = isOpen(span) ? next : open;
+    growing = isGrowing(span) ? next : growing;
     remove(span);
     changed(span);
     if (next != null) {
@@ -482,7 +468,6 @@ public final class ParkedMessages {
     return !unstored.isEmpty();
   }
 
-  /** Drains the changes made since the last flush. */
   DeferredSpan.Changes drain() {
     if (unstored.isEmpty()) {
       return DeferredSpan.Changes.NONE;
@@ -504,7 +489,7 @@ public final class ParkedMessages {
     return new DeferredSpan.Changes(covered, List.copyOf(changed), all);
   }
 
-  /** Finds the messages in one span that are due first, and keeps only those in memory. */
+  /** Reads one offset range from the log to find the deferred messages that are due first. */
   public static final class Scan {
     private static final Comparator<DeferredSpan> BY_DUE =
         Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from);
@@ -515,8 +500,8 @@ public final class ParkedMessages {
     private final long horizonMillis;
     private final int aheadMax;
     private final PriorityQueue<DeferredSpan> earliest = new PriorityQueue<>(BY_DUE.reversed());
-    private DeferredSpan rest; // the messages that stay parked; null = none
-    private DeferredSpan added; // parked in the span during the scan; null = none
+    private DeferredSpan rest; // the messages that stay in the log; null = none
+    private DeferredSpan added; // messages parked in the span during the scan, or null
     private long position;
     private long foundCount;
 
@@ -533,7 +518,6 @@ public final class ParkedMessages {
       this.position = span.from();
     }
 
-    /** The first offset of the span. */
     public long from() {
       return span.from();
     }
@@ -582,9 +566,7 @@ public final class ParkedMessages {
       rest = rest == null ? messages : rest.and(messages);
     }
 
-    /**
-     * The messages to load, sorted by offset. All of them are due before any of the remaining ones.
-     */
+    /** The messages to load into memory, sorted by offset. They are due before all the others. */
     private List<DeferredSpan> take() {
       if (added != null) {
         leave(added);

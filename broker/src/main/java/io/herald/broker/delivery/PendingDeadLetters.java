@@ -16,11 +16,7 @@ import java.util.function.LongPredicate;
 /**
  * Messages that have reached the attempt limit. They wait in a queue until the dead-letter topic
  * has stored them, and are then finished. They are redelivered only if that topic keeps rejecting
- * them; see {@link ChannelLedger#returnDeadLetters}.
- *
- * <p>Until then they are unfinished, so the ack floor cannot pass them, and in an ordered channel
- * their keys are not released. The queue does not survive a crash, but the failure counts do, so
- * the messages are queued again.
+ * them. The queue does not survive a crash, but the failure counts do, so they are queued again.
  *
  * <p>With {@link Order#blocksOnFailure}, a message with a key is <em>blocked</em> instead. It stays
  * outside the queue until an operator retries or skips it.
@@ -56,17 +52,14 @@ public final class PendingDeadLetters {
   }
 
   /**
-   * Whether a message has reached the limit. Only deliveries that failed at a consumer count,
-   * because a delivery interrupted by a crash, a failover or a move may never have reached its
-   * consumer.
+   * Whether a message has reached the attempt limit. A delivery that was interrupted by a broker
+   * crash or failover is not a failure, because it may never have reached its consumer.
    */
   boolean isExhausted(int failures) {
     return attemptsMax > 0 && failures >= attemptsMax;
   }
 
-  /**
-   * Reduces a failure count so that the message has one more attempt before it is dead-lettered.
-   */
+  /** Reduces a failure count so that one more attempt remains before dead-lettering. */
   int beforeLastAttempt(int failures) {
     return Math.max(0, (isExhausted(failures) ? attemptsMax : failures) - 1);
   }
@@ -97,19 +90,13 @@ public final class PendingDeadLetters {
     return messages.state(messages.find(offset)) == BLOCKED;
   }
 
-  /**
-   * Queues a blocked message for dead-lettering. The stored cursor lists it as blocked until it is
-   * finished.
-   */
+  /** Moves a blocked message to the queue of messages to dead-letter. */
   void unblock(long offset) {
     messages.state(messages.find(offset), SPENT);
     queue.addLast(offset);
   }
 
-  /**
-   * Undoes {@link #unblock} for a message returned by {@link #take}, if the channel still blocks on
-   * failure.
-   */
+  /** Blocks a previously blocked message again, because it could not be dead-lettered. */
   boolean blockAgain(long offset) {
     int slot = messages.find(offset);
     boolean isBlocked = wasBlocked(slot) && blocks.test(offset);
@@ -125,7 +112,7 @@ public final class PendingDeadLetters {
 
   void forgetReason(long offset) {
     reasons.remove(offset);
-    reports.remove(offset); // a redelivery could reuse the attempt count that identifies it
+    reports.remove(offset); // a later delivery must not inherit this reason
   }
 
   /** Whether any message has a failure reason. Reasons are kept only in memory. */
@@ -147,7 +134,7 @@ public final class PendingDeadLetters {
     reports.removeIf(offset -> messages.state(messages.find(offset)) != IN_FLIGHT);
   }
 
-  /** Records the consumer's reason for a failure, if the message is blocked or in the queue. */
+  /** Records the consumer's failure reason, if the message is blocked or awaits dead-lettering. */
   void recordReason(long offset, String why, MemoryPressure pressure) {
     if (messages.state(messages.find(offset)) == SPENT || isBlocked(offset)) {
       reasons.put(offset, new Report(attempts(offset), why, attemptsMax), pressure);
@@ -182,9 +169,9 @@ public final class PendingDeadLetters {
   }
 
   /**
-   * Whether {@link #expectAnswer(long, long)} was called for this consumer and message.
+   * Whether this consumer may still respond to a message that has already been dead-lettered.
    *
-   * @param isLast whether no further command is expected: true for FIN and REQ, false for TOUCH
+   * @param isLast true for FIN and REQ, after which no response is expected; false for TOUCH
    */
   public boolean takeAnswer(long consumer, long offset, boolean isLast) {
     Long expected = unanswered.get(offset);
@@ -196,7 +183,7 @@ public final class PendingDeadLetters {
   }
 
   void consumerLeft(long consumer) {
-    unanswered.values().removeIf(holder -> holder == consumer);
+    unanswered.values().removeIf(expected -> expected == consumer);
   }
 
   /** Whether a message waits in this queue or is being published. */
@@ -204,7 +191,7 @@ public final class PendingDeadLetters {
     return messages.state(messages.find(offset)) == SPENT || isInProgress(offset);
   }
 
-  /** Whether this message was recently stored in the dead-letter topic, or is blocked instead. */
+  /** Whether the message was recently dead-lettered or is blocking its ordering key. */
   public boolean isSettled(long offset) {
     return changes.dead.contains(offset) || isBlocked(offset);
   }
@@ -225,9 +212,9 @@ public final class PendingDeadLetters {
   }
 
   /**
-   * Takes up to {@code max} messages for publishing. Report the outcome of each with {@link
-   * #published}, {@link #putBack}, {@link #unreadable}, {@link #lose} or {@link
-   * ChannelLedger#deferAsNew}.
+   * Takes up to {@code max} messages to publish to the dead-letter topic. Report each outcome with
+   * {@link #published}, {@link #putBack}, {@link #unreadable} or {@link #lose}, or defer the
+   * message.
    */
   public long[] take(int max) {
     long[] taken = new long[Math.min(Math.max(0, max), queue.size())];
@@ -239,8 +226,7 @@ public final class PendingDeadLetters {
   }
 
   /**
-   * Whether a message from {@link #take} is still being dead-lettered. The channel may have been
-   * emptied in the meantime.
+   * Whether a message is still being dead-lettered; the channel may have been emptied meanwhile.
    */
   public boolean isInProgress(long offset) {
     return messages.state(messages.find(offset)) == DEAD_LETTERING;
@@ -250,7 +236,7 @@ public final class PendingDeadLetters {
     return messages.attempts(messages.find(offset));
   }
 
-  /** Why the last attempt of a message that is blocked or in this queue failed. */
+  /** Why the message's last attempt failed. The message must be blocked or await dead-lettering. */
   public DeadLetterReason reason(long offset) {
     int slot = messages.find(offset);
     return DeadLetterReason.values()[messages.slots(slot).consumer[UnfinishedMessages.index(slot)]];
@@ -298,10 +284,7 @@ public final class PendingDeadLetters {
     }
   }
 
-  /**
-   * Sets aside a taken message that cannot be read, so that it does not block the queue. {@link
-   * ChannelLedger#readable} puts it back.
-   */
+  /** Sets aside a dead letter that cannot be read from the log, so that the others can proceed. */
   public void unreadable(long offset) {
     if (isInProgress(offset)) {
       unreadable.addLast(offset);
@@ -312,14 +295,11 @@ public final class PendingDeadLetters {
     unreadable.drain(from, to, this::putBack);
   }
 
-  /** Up to {@code max} waiting offsets, in order. */
   long[] first(int max) {
     return queue.first(max);
   }
 
-  /**
-   * Removes and returns the messages that may be redelivered because the attempt limit was raised.
-   */
+  /** Removes and returns the messages that may be redelivered because the limit was raised. */
   long[] takeUnspent() {
     long[] unspent = new long[queue.size()];
     int count = 0;

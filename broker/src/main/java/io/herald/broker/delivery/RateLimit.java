@@ -15,7 +15,6 @@ public final class RateLimit {
   private double left; // negative if one delivery exceeded the allowance
   private long lastMillis;
 
-  /** A full bucket, in which unused allowance accumulates for up to {@code burstMillis}. */
   public static RateLimit full(double perSecond, long burstMillis, long nowMillis) {
     RateLimit limit = new RateLimit();
     limit.perSecond = perSecond;
@@ -35,7 +34,7 @@ public final class RateLimit {
     return Math.max(1, perSecond * burstMillis / MILLIS_PER_SECOND);
   }
 
-  /** The remaining allowance. If it is at least 1, a single delivery may exceed it. */
+  /** The number of tokens left. While at least one is left, a delivery may overdraw the bucket. */
   public int left(long nowMillis) {
     if (perSecond == 0) {
       return Integer.MAX_VALUE;
@@ -50,10 +49,7 @@ public final class RateLimit {
     left = Math.min(saved(), left + passed * (perSecond / MILLIS_PER_SECOND));
   }
 
-  /**
-   * The time until the bucket is filled to this level (0 to 1) and contains at least one token; 0 =
-   * now.
-   */
+  /** The time until the bucket is filled to this level (0 to 1) and has at least one token. */
   public long millisUntil(double level, long nowMillis) {
     if (perSecond == 0) {
       return 0;
@@ -67,7 +63,7 @@ public final class RateLimit {
     left -= perSecond == 0 ? 0 : amount;
   }
 
-  /** When the next delivery is allowed; Long.MAX_VALUE if one is allowed now. */
+  /** The time at which the next delivery is allowed; Long.MAX_VALUE if one is allowed now. */
   public long nextMillis() {
     return perSecond == 0 || left >= 1
         ? Long.MAX_VALUE

@@ -9,8 +9,8 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_
 
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -26,22 +26,16 @@ import java.util.stream.Stream;
  * they are due, and messages whose bytes are being fetched.
  *
  * <p>As in nsqd, a message that is requeued or becomes due is queued after the unread messages
- * published before that moment. A message that always fails is therefore delivered once per pass
- * through the backlog, and cannot starve it. Two things differ from nsqd:
+ * published before that moment, so it cannot starve the backlog. Three things differ from nsqd:
  *
  * <ul>
  *   <li>Each failed redelivery lets {@value #OTHERS_PER_FAILURE} other messages go first, if any
  *       are waiting. Messages that fail repeatedly thus get 1% of the deliveries, however many
  *       there are, and a consumer in backoff, which tries one message at a time, can recover.
- *   <li>After {@value #WAIT_MILLIS_MAX} ms, a message skips ahead of the unread messages, so that a
- *       large backlog does not delay it.
+ *   <li>After {@value #WAIT_MILLIS_MAX} ms, a message skips ahead of the unread messages.
+ *   <li>In an ordered channel, messages do not wait behind the backlog, because that would also
+ *       delay all later messages with the same key.
  * </ul>
- *
- * <p>A message's wait is therefore bounded by what was ahead of it: at most the backlog, plus
- * {@value #OTHERS_PER_FAILURE} deliveries for each message that fails before it.
- *
- * <p>In an ordered channel, messages do not wait behind the backlog, because that would also delay
- * all later messages with the same key.
  */
 final class Redeliveries {
   static final int OTHERS_PER_FAILURE = 99;
@@ -52,15 +46,12 @@ final class Redeliveries {
   static final int WAITING_MAX = 1_000_000;
 
   /**
-   * The maximum number of ledger slots that recovery creates for unfinished messages without stored
-   * attempts or a due time; the rest are tracked only by offset. Messages with stored attempts or a
-   * due time always get a slot and do not count toward this limit.
+   * To save memory, recovery loads at most this many unfinished messages in full, and only the
+   * offsets of the rest. Messages with stored attempts or a due time are always loaded in full.
    */
   private static final int RECOVERED_MAX = UnfinishedMessages.RING_MAX;
 
-  /**
-   * A queue of waiting messages, plus those set aside because no ready consumer's filter matches.
-   */
+  /** Queued messages, plus those set aside because no ready consumer's filter matches them. */
   private static final class Line {
     final RequeuedQueue queue = new RequeuedQueue();
     final SetAside aside = new SetAside();
@@ -77,17 +68,17 @@ final class Redeliveries {
   private final Line failed = new Line();
   final DeferredQueue deferred = new DeferredQueue();
 
-  /** Messages that count as being fetched, but use no capacity until they can be read. */
+  /** Messages that could not be read from the log. Their state remains FETCHING. */
   final RequeuedQueue unreadable = new RequeuedQueue();
 
   MemoryPressure pressure = MemoryPressure.NONE;
   private long nowMillis; // the latest known time
   private int untriedDeferred; // deferred messages that were never delivered
   private long delayMaxMillis = Long.MAX_VALUE;
-  private long owed; // how many other messages must be delivered before the next failed one
-  private long readMillis; // publish time of the newest offered message
+  private long othersFirst; // deliveries to make before a failed message is retried
+  private long readMillis; // publish time of the last batch read from the log
   private boolean isTurnOfNew; // with filters, new messages and redeliveries take turns
-  private boolean newStuck; // the last offer of new messages left consumer capacity unused
+  private boolean newStuck; // new messages are waiting, but do not use the free capacity
 
   Redeliveries(UnfinishedMessages messages, PendingDeadLetters deadLetters, Dispatcher dispatcher) {
     this.messages = messages;
@@ -95,10 +86,7 @@ final class Redeliveries {
     this.dispatcher = dispatcher;
   }
 
-  /**
-   * Restores the unfinished messages from the stored cursor. In an ordered channel, most of them
-   * get no slot and wait in {@link KeyOrder}.
-   */
+  /** Restores the unfinished messages from the stored cursor. */
   void recover(CursorState cursor, KeyOrder order) {
     int slotsLeft = dispatcher.isOrdered ? 0 : RECOVERED_MAX;
     OffsetRanges unfinished = cursor.unfinished();
@@ -140,10 +128,7 @@ final class Redeliveries {
         || roomForNew() <= 0;
   }
 
-  /**
-   * How many more new messages the channel may accept under the current memory pressure. Deferred
-   * messages do not count toward this limit.
-   */
+  /** How many more new messages, other than deferred ones, the memory pressure allows. */
   int roomForNew() {
     return pressure.activeMax - (messages.count() - messages.count(DEFERRED));
   }
@@ -175,7 +160,7 @@ final class Redeliveries {
     return untriedDeferred;
   }
 
-  /** Messages that were never delivered and are next in line. */
+  /** Counts the queued messages that were never delivered. */
   int untriedQueued() {
     return untried.queue.size();
   }
@@ -186,8 +171,9 @@ final class Redeliveries {
   }
 
   /**
-   * Whether more parked messages should be loaded: fewer than {@code count / 2} messages are queued
-   * for their first delivery, and there is room for more messages that no filter currently matches.
+   * Whether to load more deferred messages from the log. True if fewer than {@code count / 2} are
+   * queued for their first delivery, unless too many messages are waiting for a consumer with a
+   * matching filter.
    */
   boolean needsUntried(int count) {
     return 2 * untried.queue.size() < count
@@ -239,7 +225,6 @@ final class Redeliveries {
     }
   }
 
-  /** The first waiting offsets, without removing them. */
   long[] firstWaiting(int max) {
     return Stream.of(
             untried.queue.first(max),
@@ -251,10 +236,7 @@ final class Redeliveries {
         .toArray();
   }
 
-  /**
-   * Adds a message to the end of the queue or, if it has reached the attempt limit, to the dead
-   * letters.
-   */
+  /** Queues a message for redelivery, or for dead-lettering if it has reached the attempt limit. */
   void requeue(long offset, MessageSlots slots, int index, DeadLetterReason reason) {
     if (deadLetters.isExhausted(slots.failures[index])) {
       deadLetters.add(offset, slots, index, reason);
@@ -264,7 +246,7 @@ final class Redeliveries {
     }
   }
 
-  /** Queues a message that has a slot but is in no queue, such as one whose key was released. */
+  /** Queues a message that is in no queue, such as one whose ordering key was just released. */
   void release(long offset, int attempts) {
     messages.replace(messages.find(offset), WAITING, attempts, -1, 0, nowMillis);
     (attempts == 0 ? untried : failed).queue.addLast(offset);
@@ -286,7 +268,7 @@ final class Redeliveries {
     return messages.attempts(messages.find(offset)) == 0 ? 1 : 0;
   }
 
-  /** Finishes a waiting message; scans the whole queue. */
+  /** Finishes a waiting message without delivering it. Slow, because it scans the whole queue. */
   boolean drop(long offset, CursorChanges changes) {
     int slot = messages.find(offset);
     switch (messages.state(slot)) {
@@ -321,8 +303,8 @@ final class Redeliveries {
   }
 
   /**
-   * Sets the attempt limit; 0 = none. Waiting messages that have reached it are dead-lettered, and
-   * pending dead letters that are below it are redelivered.
+   * Sets the attempt limit; 0 = none. Waiting messages that have reached the new limit are
+   * dead-lettered. Messages that await dead-lettering but are below the new limit are redelivered.
    */
   void limitAttempts(int max) {
     deadLetters.attemptsMax(max);
@@ -356,10 +338,7 @@ final class Redeliveries {
         });
   }
 
-  /**
-   * Returns {@code due}, or {@code now} if {@code due} is further ahead than the maximum delay.
-   * Such a due time must have come from an incorrect clock.
-   */
+  /** Returns {@code due}, or {@code now} if {@code due} is further ahead than the maximum delay. */
   long capped(long due, long now) {
     return due - now > delayMaxMillis ? now : due;
   }
@@ -385,25 +364,24 @@ final class Redeliveries {
     return promoted;
   }
 
-  /** Records a failed delivery; {@code attempts} includes it. */
+  /** Records a failed delivery. If it was a redelivery, other messages go before the next retry. */
   void notFinished(int attempts) {
-    owed += attempts > 1 ? OTHERS_PER_FAILURE : 0;
+    othersFirst += attempts > 1 ? OTHERS_PER_FAILURE : 0;
   }
 
   /**
-   * Records the result of offering new messages to the consumers.
-   *
-   * @param areStuck whether new messages left consumer capacity unused, which redeliveries may take
+   * Records an attempt to deliver a batch of new messages. {@code areStuck} means that some remain
+   * undelivered although consumers have free capacity.
    */
   void newOffered(int delivered, boolean areStuck, long publishedMillis) {
-    paid(delivered);
+    othersDelivered(delivered);
     isTurnOfNew &= delivered == 0;
     newStuck = areStuck;
     readMillis = publishedMillis;
   }
 
-  private void paid(int deliveries) {
-    owed = Math.max(0, owed - deliveries);
+  private void othersDelivered(int deliveries) {
+    othersFirst = Math.max(0, othersFirst - deliveries);
   }
 
   /** Whether queued redeliveries could use consumer capacity that new messages left unused. */
@@ -411,15 +389,15 @@ final class Redeliveries {
     return newStuck && capacity > 0 && (hasFailed() || hasUntried());
   }
 
-  /** Takes as many waiting messages for fetching as there is capacity for. */
+  /** Takes the waiting messages to fetch and deliver next, up to the consumers' free capacity. */
   long[] take(int max, int capacity, boolean newWaiting, long now) {
     return fetching(fill(NOTHING, Math.min(max, capacity), newWaiting && !newStuck, now));
   }
 
   /**
-   * Like {@link #take}, for consumers with filters. Also takes messages that may not match any
-   * consumer with capacity, because that is known only after reading them. While new messages are
-   * waiting, every second call takes nothing.
+   * Like {@link #take}, for consumers with filters. Takes queued messages regardless of capacity,
+   * because a message must be read to find out which filters match it. While new messages are
+   * waiting, every second call returns nothing, so that the new messages get a turn.
    */
   long[] takeFiltered(int max, boolean newWaiting, long now) {
     boolean newWait = newWaiting && !newStuck;
@@ -427,11 +405,11 @@ final class Redeliveries {
     if (newWait && !isTurnOfNew) {
       return NOTHING;
     }
-    long[] wanted = owed > 0 ? NOTHING : failed.aside.take(max, dispatcher::spare);
+    long[] wanted = othersFirst > 0 ? NOTHING : failed.aside.take(max, dispatcher::spare);
     if (wanted.length == 0) {
       wanted = untried.aside.take(max, dispatcher::spare);
-      if (owed > 0 && wanted.length > 0) {
-        paid(wanted.length);
+      if (othersFirst > 0 && wanted.length > 0) {
+        othersDelivered(wanted.length);
         return fetching(wanted);
       }
     }
@@ -448,7 +426,7 @@ final class Redeliveries {
     int count = taken.length;
     for (Line next = next(newWait, now); count < most && next != null; next = next(newWait, now)) {
       filled[count++] = next.queue.removeFirst();
-      paid(next == untried ? 1 : 0);
+      othersDelivered(next == untried ? 1 : 0);
     }
     return count == most ? filled : Arrays.copyOf(filled, count);
   }
@@ -457,11 +435,11 @@ final class Redeliveries {
   private Line next(boolean newWait, long now) {
     boolean hasUntried = hasUntried();
     if (!newWait && !hasUntried) {
-      owed = untried.aside.size() == 0 ? 0 : owed;
+      othersFirst = untried.aside.size() == 0 ? 0 : othersFirst;
       return hasFailed() ? failed : null;
     }
     long untriedSince = hasUntried ? waitingSince(untried) : Long.MAX_VALUE;
-    long failedSince = owed > 0 || !hasFailed() ? Long.MAX_VALUE : waitingSince(failed);
+    long failedSince = othersFirst > 0 || !hasFailed() ? Long.MAX_VALUE : waitingSince(failed);
     long since = Math.min(untriedSince, failedSince);
     long newSince = dispatcher.isOrdered ? Long.MAX_VALUE : readMillis;
     if (newWait && since >= newSince && since > now - WAIT_MILLIS_MAX) {
@@ -479,13 +457,10 @@ final class Redeliveries {
   }
 
   private boolean hasUntried() {
-    return untried.queue.size() > 0 && !dispatcher.isHeldBySampling(untried.queue.peek());
+    return untried.queue.size() > 0 && !dispatcher.waitsForSampler(untried.queue.peek());
   }
 
-  /**
-   * When the first message in a queue was requeued or became due; Long.MAX_VALUE if the queue is
-   * empty.
-   */
+  /** The time at which a queue's first message was requeued or became due; else Long.MAX_VALUE. */
   private long waitingSince(Line line) {
     if (line.queue.size() == 0) {
       return Long.MAX_VALUE;
@@ -503,10 +478,7 @@ final class Redeliveries {
     return taken;
   }
 
-  /**
-   * Takes the oldest waiting messages regardless of capacity; unexpired ones are put back
-   * afterwards.
-   */
+  /** Takes the oldest waiting messages regardless of capacity, so that their TTL can be checked. */
   long[] takeOldest(int max) {
     long[] oldest = messages.first(Math.min(max, waiting()), WAITING);
     for (long offset : oldest) {
@@ -528,7 +500,7 @@ final class Redeliveries {
 
   /** Resets the state that shares deliveries between new and failed messages, after a seek. */
   void restarted() {
-    owed = 0;
+    othersFirst = 0;
     readMillis = 0;
     newStuck = false;
   }
@@ -599,9 +571,7 @@ final class Redeliveries {
     }
 
     /**
-     * Takes messages for consumers with capacity.
-     *
-     * @param capacity how many messages the consumers with a given filter can receive
+     * Takes up to {@code max} messages in total. {@code capacity} gives the limit for each filter.
      */
     long[] take(int max, IntUnaryOperator capacity) {
       long[] taken = new long[Math.min(max, filters.size())];

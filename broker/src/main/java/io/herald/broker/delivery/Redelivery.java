@@ -7,10 +7,7 @@ public enum Redelivery {
   PUT_BACK,
   /** The message waits until a matching consumer has capacity. */
   PUT_ASIDE,
-  /**
-   * The message was finished without delivery, because sampling or filters exclude it for every
-   * consumer.
-   */
+  /** The message was finished without delivery, because of the consumers' sampling or filters. */
   UNWANTED,
   /** The message was finished without delivery, because it has expired. */
   EXPIRED,

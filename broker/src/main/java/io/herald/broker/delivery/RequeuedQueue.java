@@ -82,7 +82,6 @@ final class RequeuedQueue {
     return (long) Long.BYTES * ring.length;
   }
 
-  /** Shrinks the buffer if it is mostly empty. */
   void shrink() {
     if (UnfinishedMessages.isSparse(size, ring.length)) {
       ring = copy(size, Integer.highestOneBit(size + 1) * 2);

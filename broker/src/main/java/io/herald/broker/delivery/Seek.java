@@ -10,7 +10,7 @@ public record Seek(long offset, Earlier earlier) {
   public enum Earlier {
     FINISHED,
     UNCHANGED,
-    /** They are delivered as attempt 1, like the replayed ones. */
+    /** They are redelivered with their attempt count reset, like the replayed messages. */
     RETRIED
   }
 
@@ -23,9 +23,7 @@ public record Seek(long offset, Earlier earlier) {
     return earlier != Earlier.FINISHED;
   }
 
-  /**
-   * The offset below which unfinished messages stay unfinished; 0 if the seek finishes them all.
-   */
+  /** The seek keeps the unfinished messages below this offset; 0 if it keeps none. */
   public long keptTo() {
     return isRewind() ? offset : 0;
   }

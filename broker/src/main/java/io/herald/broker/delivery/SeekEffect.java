@@ -19,7 +19,7 @@ public record SeekEffect(long replayed, long skipped, int dropped) {
     UnfinishedMessages messages = ledger.messages;
     ParkedMessages parked = ledger.parked;
     SortedSet<Long> cancelled = ledger.cancelledUnread();
-    int[] counts = new int[3]; // below the target, at or after it, in flight
+    int[] counts = new int[3]; // messages: [0] below target, [1] others, [2] in flight
     counts[0] = ledger.order.waiting.countBelow(target);
     counts[1] = ledger.order.waiting.size() - counts[0];
     messages.forEach(

@@ -23,55 +23,73 @@ final class SlowConsumers {
   private static final int SAMPLES = 4;
   private static final int SLOW_FACTOR = 4;
 
-  /** Shorter latencies are scheduling noise. This is also how often the limits are recalculated. */
+  /**
+   * Latencies below this are ignored as noise. The limits are also recalculated at this interval.
+   */
   private static final long RESOLUTION_MILLIS = 20;
 
   /**
-   * How long messages wait for a faster consumer to have capacity before a slow consumer gets them.
-   * The faster consumer can gain capacity through a FIN, its next HTTP request, or by moving its
-   * ready count from another partition.
+   * How long messages wait for a faster consumer before a slow one gets them. In that time, the
+   * faster one may send a FIN, poll again, or move its ready count here from another partition.
    */
-  private static final long ROOM_MILLIS = 250;
+  private static final long WAIT_FOR_FASTER_MILLIS = 250;
 
   /**
-   * A slow consumer gets an occasional probe message, which tests whether it has recovered. Probes
-   * are spaced so that, on average, they make up only one in this many of the messages in flight.
+   * A slow consumer occasionally gets a probe message, which tests whether it has recovered. On
+   * average, probes make up {@code 1 / PROBE_FACTOR} of the channel's in-flight messages.
    */
   private static final int PROBE_FACTOR = 16;
 
-  /** The recent responses of a connection, or of all requests of one polling client. */
+  /** The recent responses of one consumer connection, or of all requests of one HTTP consumer. */
   static final class Client {
     private final Object poller; // null for a connection
     private final long[] latencies = new long[SAMPLES];
     private long samples;
     private int consumers;
-    private int held;
+    private int inFlight;
     private int requeues; // REQs since the last FIN, up to SAMPLES
-    private long changedMillis; // when a delivery last ended, or the client became busy
+    private long changedMillis; // when inFlight last decreased, or rose from 0
     private boolean hasTimedOut; // a message timed out, and there was no response since
     private boolean isSlow;
-    private boolean wasLate; // its last message was slow, and it is too early to retest it
-
-    /**
-     * When this client last had a timeout, or last sent {@value #SAMPLES} REQs in a row; 0 after a
-     * FIN, and 1 for a new client. Redeliveries prefer the client with the lowest value.
-     */
-    long failedMillis = 1;
+    private boolean wasLate; // its last message was slow, and no probe message is due yet
+    private boolean isNew = true; // it has neither finished a message nor failed
+    private long failedMillis; // when failed() was last called; reset to 0 by a FIN
 
     private Client(Object poller) {
       this.poller = poller;
     }
 
     boolean hasFailed() {
-      return failedMillis > 1;
+      return failedMillis > 0;
+    }
+
+    boolean isHealthy() {
+      return !isNew && !hasFailed();
     }
 
     /**
-     * Breaks a tie between consumers with equally many keys in flight; 0 to 2, and the lowest wins.
-     * A new client wins, because otherwise a client in another zone would never be measured.
+     * Sorts healthy clients first, then new clients, then failing clients (oldest failure first).
      */
-    int tieBreak() {
-      return samples == 0 ? 0 : wasLate ? 2 : 1;
+    int compareFailures(Client other) {
+      int byTime = Long.compare(failedMillis, other.failedMillis);
+      return byTime != 0 ? byTime : Boolean.compare(isNew, other.isNew);
+    }
+
+    /**
+     * Whether to prefer this client when both have equally many messages in flight. A client whose
+     * latency is unknown is preferred. Otherwise, a client in another zone would never get a
+     * message, and its latency could never be measured.
+     */
+    boolean winsTie(Client other) {
+      if (samples == 0 || other.samples == 0) {
+        return other.samples > 0;
+      }
+      return !wasLate && other.wasLate;
+    }
+
+    private void failed(long millis) {
+      isNew = false;
+      failedMillis = millis;
     }
 
     boolean isSlow() {
@@ -87,16 +105,17 @@ final class SlowConsumers {
       for (long latency : latencies) {
         shortest = Math.min(shortest, latency);
       }
-      // Inflate the latency after a timeout, so that any responsive consumer counts as faster.
+      // After a timeout, inflate the latency so that any responsive consumer counts as faster.
       return hasTimedOut ? SLOW_FACTOR * latest() : shortest;
     }
 
     /**
-     * The longest recent latency. The current period without a response also counts, as long as the
-     * client has messages in flight or messages are waiting.
+     * The client's longest recent latency. The time for which it has had work without responding
+     * also counts as a latency.
      */
     private long longest(long now, long waitingSinceMillis) {
-      long longest = now - (held > 0 ? changedMillis : Math.max(changedMillis, waitingSinceMillis));
+      long longest =
+          now - (inFlight > 0 ? changedMillis : Math.max(changedMillis, waitingSinceMillis));
       for (long latency : latencies) {
         longest = Math.max(longest, latency);
       }
@@ -116,7 +135,7 @@ final class SlowConsumers {
     now = millis;
   }
 
-  /** See {@link ChannelLedger#addConsumer(long, long, int, Proximity, Object)}. */
+  /** Registers a consumer; {@code poller} identifies an HTTP consumer, and is otherwise null. */
   Client add(Object poller) {
     Client client =
         poller == null ? new Client(null) : pollers.computeIfAbsent(poller, Client::new);
@@ -132,34 +151,33 @@ final class SlowConsumers {
     isStale = true;
   }
 
-  /** Adjusts a client's in-flight count: positive for deliveries, negative when they end. */
-  void held(Client client, int change) {
-    if (change < 0 || client.held == 0) {
+  void inFlightChanged(Client client, int change) {
+    if (change < 0 || client.inFlight == 0) {
       client.changedMillis = now;
     }
-    client.held += change;
+    client.inFlight += change;
   }
 
   void finished(Client client, long deliveredMillis) {
     measure(client, now - deliveredMillis);
     client.requeues = 0;
+    client.isNew = false;
     client.failedMillis = 0;
     alive(client);
   }
 
-  /**
-   * Records a REQ. Its latency is not measured, because a consumer that fails quickly must not
-   * attract more messages.
-   */
+  /** Records a REQ, but not its latency: failing quickly must not attract more messages. */
   void requeued(Client client) {
     client.requeues = Math.min(SAMPLES, client.requeues + 1);
-    client.failedMillis = client.requeues == SAMPLES ? now : client.failedMillis;
+    if (client.requeues == SAMPLES) {
+      client.failed(now);
+    }
     alive(client);
   }
 
   void timedOut(ConsumerShare consumer) {
     measure(consumer.client, consumer.msgTimeoutMillis);
-    consumer.client.failedMillis = now;
+    consumer.client.failed(now);
     consumer.client.hasTimedOut = true;
     isStale = true;
   }
@@ -175,19 +193,15 @@ final class SlowConsumers {
   }
 
   /**
-   * Records the end of a round of deliveries, and returns when {@link #revise} must be called next;
-   * Long.MAX_VALUE = not before the next event.
+   * Call this after delivering. Returns the time of the next {@link #revise}, or Long.MAX_VALUE.
    */
   long roundEnded(boolean isAnyWaiting) {
     waitingSinceMillis = isAnyWaiting ? Math.min(waitingSinceMillis, now) : Long.MAX_VALUE;
     return isAnyWaiting && isAnyLimited ? now + RESOLUTION_MILLIS : Long.MAX_VALUE;
   }
 
-  /**
-   * Sets the consumers' limits if a revision is due; returns whether a client has become slow or is
-   * no longer slow.
-   */
-  boolean revise(Dispatcher dispatcher, int inFlight, boolean isAnyFailedWaiting) {
+  /** Updates the consumers' in-flight limits; returns whether the set of slow ones has changed. */
+  boolean revise(Dispatcher dispatcher, int channelInFlight, boolean isAnyFailedWaiting) {
     boolean isRecent = Math.abs(now - revisedMillis) < RESOLUTION_MILLIS;
     if (!isStale && (isRecent || dispatcher.consumerCount() < 2)) {
       return false;
@@ -204,10 +218,8 @@ final class SlowConsumers {
       long usualMax =
           other == null ? Long.MAX_VALUE : Math.max(RESOLUTION_MILLIS, SLOW_FACTOR * other);
       boolean isSlow = client.shortest() > usualMax;
-      boolean isProbeDue =
-          client.held == 0
-              && now - client.changedMillis
-                  >= PROBE_FACTOR * client.latest() / Math.max(1, inFlight);
+      long probeGapMillis = PROBE_FACTOR * client.latest() / Math.max(1, channelInFlight);
+      boolean isProbeDue = client.inFlight == 0 && now - client.changedMillis >= probeGapMillis;
       client.wasLate = client.latest() > usualMax && !isProbeDue;
       hasChanged |= isSlow != client.isSlow;
       client.isSlow = isSlow;
@@ -224,10 +236,7 @@ final class SlowConsumers {
     return hasChanged;
   }
 
-  /**
-   * For each filter, the latency of the fastest healthy, ready consumer, as measured by {@link
-   * Client#longest}. Other consumers with that filter are compared with it.
-   */
+  /** The latency of the fastest healthy, ready consumer for each message filter. */
   private Map<Integer, Long> fastestByFilter(Collection<ConsumerShare> consumers, boolean orNew) {
     Map<Integer, Long> fastest = new HashMap<>();
     for (ConsumerShare consumer : consumers) {
@@ -245,16 +254,17 @@ final class SlowConsumers {
   }
 
   /**
-   * The in-flight limit for a slow consumer. The limit is lifted if faster consumers have not taken
-   * the waiting messages in time. Otherwise, the consumer gets only an occasional probe message,
-   * which shows whether it has recovered. If both the consumer and some waiting messages have
-   * failed before, the limit lasts longer, so that the consumer does not use up those messages'
-   * attempts.
+   * The in-flight limit for a slow consumer: 0, or 1 if it is time to test whether the consumer has
+   * recovered. The limit is lifted if faster consumers leave messages waiting for too long. While
+   * failed messages await redelivery, a failing consumer stays limited for longer, so that it does
+   * not use up those messages' attempts.
    */
   private int limit(ConsumerShare consumer, boolean isProbeDue, boolean isAnyFailedWaiting) {
     Client client = consumer.client;
     long waitMillis =
-        client.hasFailed() && isAnyFailedWaiting ? consumer.msgTimeoutMillis : ROOM_MILLIS;
+        client.hasFailed() && isAnyFailedWaiting
+            ? consumer.msgTimeoutMillis
+            : WAIT_FOR_FASTER_MILLIS;
     if (now - Math.max(waitingSinceMillis, client.failedMillis) >= waitMillis) {
       return NO_LIMIT;
     }

@@ -7,9 +7,9 @@ import java.util.function.IntPredicate;
  * All messages that were read but not finished, and how many are in each state.
  *
  * <p>Recent messages are in a ring buffer that is indexed by offset, so a FIN needs only arithmetic
- * and an array access. The buffer doubles up to {@value #RING_MAX} slots if it is densely filled.
+ * and an array access. The buffer doubles up to {@value #RING_MAX} entries if it is densely filled.
  * After that, the unfinished messages of the oldest quarter become {@link Stragglers}. A message
- * that is never finished thus occupies one slot, regardless of how many follow.
+ * that is never finished thus occupies one entry, regardless of how many follow.
  *
  * <pre>
  *    stragglers           ring
@@ -17,8 +17,8 @@ import java.util.function.IntPredicate;
  *               ringBase           end
  * </pre>
  *
- * <p>A slot number at or above zero is a ring index; below zero it is the complement of a
- * straggler's index. {@link #append} invalidates slot numbers.
+ * <p>A <em>slot</em> locates a message's entry. At or above zero it is a ring index; below zero it
+ * is the complement of a straggler's index. {@link #append} invalidates all slots.
  */
 final class UnfinishedMessages {
   static final int NONE = Integer.MIN_VALUE;
@@ -51,7 +51,7 @@ final class UnfinishedMessages {
     return unfinishedInRing + stragglers.unfinished();
   }
 
-  /** The number of messages in a state other than FINISHED. */
+  /** The number of messages in the given state, which must not be FINISHED. */
   int count(byte state) {
     return counts[state];
   }
@@ -74,15 +74,13 @@ final class UnfinishedMessages {
     return offset;
   }
 
-  /**
-   * The first offset in the ring buffer; unfinished messages below it are in {@code stragglers}.
-   */
+  /** The first offset in the ring buffer. Older unfinished messages are in a separate array. */
   long recent() {
     trimRing();
     return ringBase;
   }
 
-  /** The slot of a message, or NONE. A finished message may still have a slot in the ring. */
+  /** A message's index in the ring buffer, {@code ~index} if it is a straggler, or else NONE. */
   int find(long offset) {
     if (offset >= ringBase) {
       return offset < end ? (int) offset & mask : NONE;
@@ -158,7 +156,7 @@ final class UnfinishedMessages {
     }
   }
 
-  /** Adds an unfinished message, and all messages before it as finished; used for recovery. */
+  /** During recovery, adds an unfinished message and treats any skipped offsets as finished. */
   void appendRecovered(long offset, byte state, int attempts, int failures, long due) {
     int index = stragglers.appendEmpty(offset);
     stragglers.slots().fill(index, index + 1, state, attempts, -1, due, 0);
@@ -168,9 +166,9 @@ final class UnfinishedMessages {
   }
 
   /**
-   * Inserts the first {@code count} of these messages as deferred; the caller fills in their slots.
-   * These messages were parked or waiting for their key, so this class has treated them as finished
-   * until now. The offsets must be ascending. Invalidates slot numbers.
+   * Adds the first {@code count} offsets as deferred messages. The offsets must be ascending and
+   * below {@code end()}. The caller sets the messages' other fields. Invalidates earlier results of
+   * {@code find}.
    */
   void insert(long[] offsets, int count) {
     int old = 0;
@@ -192,7 +190,7 @@ final class UnfinishedMessages {
         + (long) (MessageSlots.BYTES + Long.BYTES) * stragglers.slots().capacity();
   }
 
-  /** Shrinks arrays that are mostly empty. Invalidates slot numbers. */
+  /** Shrinks arrays that are mostly empty. Invalidates earlier results of {@link #find}. */
   void shrink() {
     if (isSparse(unfinishedInRing, ring.capacity())) {
       trimRing();
@@ -205,7 +203,6 @@ final class UnfinishedMessages {
     }
   }
 
-  /** Whether an array with this few entries should shrink. */
   static boolean isSparse(int size, int capacity) {
     return capacity > SMALL && size < capacity / 8;
   }
@@ -261,7 +258,7 @@ final class UnfinishedMessages {
     return Arrays.copyOf(found, count);
   }
 
-  /** Frees space at the end of the ring buffer; returns the number of free slots, at least one. */
+  /** Frees space at the end of the ring buffer; returns the number of free entries, at least 1. */
   private int makeRoom(int wanted) {
     int free = free();
     if (free >= wanted) {
@@ -323,15 +320,15 @@ final class UnfinishedMessages {
     static final byte SPENT = 5; // has reached the attempt limit
     static final byte DEAD_LETTERING = 6; // is being published to the dead-letter topic
     static final byte BLOCKED = 7; // would be dead-lettered, but blocks its key instead
-    static final byte WAITING_FOR_KEY = 8; // rare: most such messages have no slot
+    static final byte WAITING_FOR_KEY = 8; // waits for an earlier message with the same key
 
     private static final int STATES = 9;
-    private static final int BYTES = 25; // size of one slot across all arrays
+    private static final int BYTES = 25; // per message, summed over the arrays below
 
     final byte[] state; // written only by UnfinishedMessages, which updates the counts
     final char[] attempts; // number of deliveries
     final char[] failures; // deliveries that were requeued, timed out or abandoned
-    final int[] consumer; // in flight: the consumer's slot; spent or blocked: the reason code
+    final int[] consumer; // in flight: consumer index; SPENT or BLOCKED: the failure reason
     final long[] time; // in flight: the timeout deadline; else the last due time, or 0
     final long[] delivered; // start of the current delivery, or end of the last one
 
@@ -357,21 +354,20 @@ final class UnfinishedMessages {
       target.delivered[to] = delivered[from];
     }
 
-    void fill(int from, int to, byte newState, int attemptCount, int holder, long until, long now) {
+    void fill(
+        int from, int to, byte newState, int attemptCount, int recipient, long until, long now) {
       Arrays.fill(state, from, to, newState);
       Arrays.fill(attempts, from, to, (char) attemptCount);
       Arrays.fill(failures, from, to, (char) 0);
-      Arrays.fill(consumer, from, to, holder);
+      Arrays.fill(consumer, from, to, recipient);
       Arrays.fill(time, from, to, until);
       Arrays.fill(delivered, from, to, now);
     }
   }
 
   /**
-   * Old unfinished messages that no longer fit into the ring buffer, sorted by offset.
-   *
-   * <p>Most are added in ascending order, so a sorted array with gaps is sufficient. A binary
-   * search finds a message, and the gaps are removed when the array is full.
+   * Old unfinished messages that no longer fit into the ring buffer, in an array sorted by offset.
+   * Finished messages leave gaps, which are removed when the array is full.
    */
   static final class Stragglers {
     private static final int CAPACITY_MIN = 16;
@@ -417,7 +413,9 @@ final class UnfinishedMessages {
       from.copyTo(slots, index, to);
     }
 
-    /** Appends an offset that is higher than all others; the caller fills in its slot. */
+    /**
+     * Appends an offset above all others and returns its index; the caller sets the other fields.
+     */
     int appendEmpty(long offset) {
       if (tail == offsets.length) {
         compact(1);
@@ -428,8 +426,7 @@ final class UnfinishedMessages {
     }
 
     /**
-     * Merges the first {@code count} of these offsets into the sorted array, working backwards from
-     * its end.
+     * Merges the first {@code count} of these offsets into the sorted array, from back to front.
      */
     void insertDeferred(long[] added, int count) {
       if (count == 1 && fillGap(added[0])) {
@@ -451,8 +448,8 @@ final class UnfinishedMessages {
     }
 
     /**
-     * Inserts an offset without shifting the array, if the slot before its position is free. That
-     * is the usual case when the messages of a single key are delivered one after another.
+     * Inserts an offset without shifting the array, if the entry before its position is unused.
+     * That is the usual case when the messages of one ordering key are delivered one after another.
      */
     private boolean fillGap(long offset) {
       int before = -Arrays.binarySearch(offsets, head, tail, offset) - 2;
@@ -478,7 +475,7 @@ final class UnfinishedMessages {
       }
     }
 
-    /** Frees the slots of the finished messages at or after an offset, which may be added again. */
+    /** Removes the entries at or after this offset. Their messages must all be finished. */
     void truncate(long offset) {
       while (tail > head && offsets[tail - 1] >= offset) {
         tail--;
@@ -486,7 +483,7 @@ final class UnfinishedMessages {
     }
 
     void forEach(SlotVisitor visitor) {
-      long[] visitedOffsets = offsets; // copied, because the visitor may trigger clear()
+      long[] visitedOffsets = offsets; // clear() may replace the field during a visit
       MessageSlots visited = slots;
       int end = tail;
       for (int i = head; i < end; i++) {
@@ -496,9 +493,7 @@ final class UnfinishedMessages {
       }
     }
 
-    /**
-     * Copies the first offsets in a matching state to {@code into}; returns how many were copied.
-     */
+    /** Fills {@code into} with the first offsets in a wanted state, and returns their number. */
     int first(long[] into, IntPredicate isWanted) {
       int count = 0;
       for (int i = head; i < tail && count < into.length; i++) {
@@ -536,7 +531,6 @@ final class UnfinishedMessages {
     }
   }
 
-  /** Visits unfinished messages in ascending offset order. */
   @FunctionalInterface
   interface SlotVisitor {
     void visit(long offset, MessageSlots slots, int index);

@@ -43,10 +43,10 @@ public final class HistoryReader {
   private static final String SCAN_DISPATCHER = "herald.scan-dispatcher";
 
   /**
-   * Works around a bug in Akka 2.8 that leaks a stream's actor, along with its last batch. Akka has
-   * an optimization that passes an element straight through several stages, and it then misses a
-   * stage that completes right after another. Fuzzing mode is the only public switch that disables
-   * this optimization. It also randomizes the order of events, but any order is valid for a stream.
+   * Works around a bug in Akka 2.8 that leaks a stream's actor and its last batch. An optimization
+   * in Akka overlooks a stream stage that completes right after another stage. Fuzzing mode is the
+   * only public way to disable that optimization. The mode also randomizes the order of stream
+   * signals, which is harmless.
    */
   private static final Attributes ENDS_RELIABLY = ActorAttributes.fuzzingMode(true);
 
@@ -93,9 +93,7 @@ public final class HistoryReader {
       this.offset = offset;
     }
 
-    /**
-     * The next batches, or empty at the segment's current end. Only one pull may be outstanding.
-     */
+    /** The next batches, or empty at the end of the segment. Only one pull may be outstanding. */
     public CompletionStage<Optional<List<MessageBatch>>> pull() {
       Stream open;
       ReadReply.Stored location;
@@ -109,8 +107,8 @@ public final class HistoryReader {
           open == null
               ? unlessRejected(location, () -> memory.reserve(location)).thenCompose(this::open)
               : open.pull();
-      // Complete the pull on the fair scheduler, so that the read's memory stays reserved until
-      // this topic gets its turn to run. Otherwise, read results would pile up in mailboxes.
+      // Release the read's memory only when the scheduler next runs this topic's work. Otherwise,
+      // results would pile up in mailboxes without being counted against the memory budget.
       return pulled
           .whenCompleteAsync(
               (group, failure) -> pulled(failure == null ? group : Optional.empty()),
@@ -179,20 +177,12 @@ public final class HistoryReader {
     }
   }
 
-  /**
-   * Reads batches starting with the one that contains {@code offset}; small batches are grouped.
-   *
-   * @param stored their location; batches after its end are not read
-   */
+  /** Reads groups of batches, starting with the batch that contains {@code offset}. */
   public Reading read(ReadReply.Stored stored, long offset) {
     return read(stored, offset, GROUP_BYTES);
   }
 
-  /**
-   * Like {@link #read(ReadReply.Stored, long)}. Larger groups need fewer thread handoffs.
-   *
-   * @param groupBytes the preferred heap size of a group; clamped to between 256 KiB and 1 MiB
-   */
+  /** Reads with a preferred heap size per group. Larger groups need fewer thread handoffs. */
   public Reading read(ReadReply.Stored stored, long offset, long groupBytes) {
     return new Reading(
         stored, offset, Math.max(GROUP_BYTES, Math.min(GROUP_BYTES_MAX, groupBytes)));
@@ -210,7 +200,7 @@ public final class HistoryReader {
               group.add(event);
               return group;
             })
-        .toMat( // otherwise the queue would buffer 16 groups
+        .toMat( // without the inputBuffer attribute, the queue would buffer 16 groups
             Sink.<List<EventEnvelope>>queue(1).addAttributes(Attributes.inputBuffer(1, 1)),
             Keep.right())
         .addAttributes(ENDS_RELIABLY)
@@ -229,9 +219,8 @@ public final class HistoryReader {
   }
 
   /**
-   * Passes batches to a visitor one by one, on a separate thread, until it returns false.
-   *
-   * @return whether the visitor accepted every batch
+   * Visits batches on a separate thread until the visitor returns false. Completes with the
+   * visitor's last result.
    */
   public CompletionStage<Boolean> scan(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
     return first(
@@ -245,16 +234,18 @@ public final class HistoryReader {
   }
 
   /**
-   * Like {@link #scan}, but client scans are limited so that streams remain available for channels.
+   * Like {@link #scan}, but waits if many API requests are already reading, so that they do not
+   * starve the channels' reads.
    */
   CompletionStage<Boolean> scanForClient(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
     return forClient(stored, memory.runForClient(() -> scan(stored, visitor)));
   }
 
   /**
-   * Finds what is missing from a segment that is not archived.
+   * Finds the missing events of a segment that is not archived.
    *
-   * @param isSuspect false to read only its first and last batches, unless one of them is missing
+   * @param isSuspect true to read the whole segment. If false, only the first and last batches are
+   *     read, unless that check finds damage
    */
   public CompletionStage<Damage> findDamage(
       ReadReply.Locator locator, Segment segment, boolean isSuspect) {

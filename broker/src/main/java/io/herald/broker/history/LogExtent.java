@@ -31,10 +31,7 @@ public record LogExtent(List<Segment> segments) {
         .sum();
   }
 
-  /**
-   * The number of messages at or after {@code offset}; an upper bound if the offset is inside a
-   * compacted segment.
-   */
+  /** Counts the messages from {@code offset} on. May overcount within a compacted segment. */
   public long messagesFrom(long offset) {
     return segments.stream()
         .mapToLong(each -> Math.min(each.readableCount(), Math.max(0, each.endOffset() - offset)))
@@ -57,10 +54,7 @@ public record LogExtent(List<Segment> segments) {
     return 0;
   }
 
-  /**
-   * The size of all messages at or after {@code offset}. The share of the first segment is
-   * estimated from its index, with an error of up to one index interval plus one batch.
-   */
+  /** Estimates the size of the messages from an offset on, using the segments' sparse indexes. */
   public long bytesFrom(long offset) {
     long bytes = 0;
     for (Segment segment : segments) {
@@ -73,10 +67,7 @@ public record LogExtent(List<Segment> segments) {
     return bytes;
   }
 
-  /**
-   * Estimates the fraction of a segment before an offset, assuming that index entries and messages
-   * have equal sizes.
-   */
+  /** Estimates the fraction of a segment's bytes before an offset, by interpolating its index. */
   private static double shareBefore(Segment segment, long offset) {
     OffsetIndex index = segment.index();
     int entries = Math.max(1, index.size());

@@ -6,6 +6,6 @@ import io.herald.persistence.partition.Segment;
 /**
  * A segment that is not archived, and whose files are partly or entirely missing from the store.
  *
- * @param isEndUnknown whether it is the open segment and may have had messages after its end offset
+ * @param isEndUnknown whether it was still being written, so that it may have had more messages
  */
 public record MissingSegment(Segment segment, Damage damage, boolean isEndUnknown) {}

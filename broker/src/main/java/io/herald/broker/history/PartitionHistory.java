@@ -18,9 +18,8 @@ import java.util.function.IntFunction;
 import java.util.function.Predicate;
 
 /**
- * A point-in-time view of a partition's stored messages. Thread-safe. Finds offsets and times with
- * a few single-batch reads, regardless of the log's size, using binary search over the segments and
- * the index of one segment.
+ * A point-in-time view of a partition's stored messages. Thread-safe. Finds offsets and times by
+ * binary search, first over the segments and then in the index of one segment.
  *
  * <p>Timestamps come from the node that accepted the message. If its clock was set back, messages
  * from that period may be found too early or too late.
@@ -31,7 +30,7 @@ public final class PartitionHistory {
   private final LogExtent extent;
   private final ManifestState manifest;
   private final long firstOffset;
-  private final List<Segment> segments; // excludes empty, open and lost segments
+  private final List<Segment> segments; // those with at least one readable message
 
   public PartitionHistory(
       ReadReply.Locator locator,
@@ -61,10 +60,7 @@ public final class PartitionHistory {
     return new PartitionHistory(locator, reader, extent, manifest, first);
   }
 
-  /**
-   * Converts a message count to an offset: the offset that follows the partition's first {@code
-   * messages} messages, including deleted ones.
-   */
+  /** The offset after the partition's first {@code messages} messages, including deleted ones. */
   public long offsetAfter(long messages) {
     return manifest.restores().advance(manifest.firstOffset(), messages);
   }
@@ -98,8 +94,8 @@ public final class PartitionHistory {
   public CompletionStage<OptionalLong> firstNanosIfAvailable() {
     OptionalLong none = OptionalLong.empty();
     CompletableFuture<OptionalLong> nanos = NodeArchive.orElse(nanosAt(firstOffset), none);
-    Segment holder = manifest.segmentFor(firstOffset);
-    return holder != null && holder.isEvicted()
+    Segment oldest = manifest.segmentFor(firstOffset);
+    return oldest != null && oldest.isEvicted()
         ? NodeRuntime.current().completeAfter(NodeArchive.OPTIONAL_WAIT, nanos, none)
         : nanos;
   }
@@ -141,7 +137,7 @@ public final class PartitionHistory {
                     : firstFrom(segments.get(last), nanos));
   }
 
-  /** The index of the segment after the last evicted one. */
+  /** The index of the first segment after the last one that exists only in the archive. */
   private int localFrom() {
     int from = segments.size();
     while (from > 0 && !segments.get(from - 1).isEvicted()) {
@@ -178,10 +174,8 @@ public final class PartitionHistory {
   }
 
   /**
-   * Where to start a scan that reads about {@code bytes} up to {@code end}. The range covers at
-   * least one index interval, and messages of only one segment.
-   *
-   * @return an offset below {@code end}; 0 if no message precedes it
+   * An offset about {@code bytes} before {@code end}, rounded to an index entry. The result is in
+   * the same segment as the last message before {@code end}; 0 if there is no such message.
    */
   public long startBefore(long end, long bytes) {
     for (int n = segments.size() - 1; n >= 0; n--) {
@@ -199,10 +193,7 @@ public final class PartitionHistory {
     return 0;
   }
 
-  /**
-   * Finds the first offset published at or after {@code nanos} in a segment that starts before that
-   * time; the segment's end offset if there is none.
-   */
+  /** The segment's first offset published at or after {@code nanos}, or else its end offset. */
   private CompletionStage<Long> firstFrom(Segment segment, long nanos) {
     OffsetIndex index = segment.index();
     return lastBefore(

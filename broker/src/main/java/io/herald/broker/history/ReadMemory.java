@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * consumer ties up no memory. Thread-safe.
  */
 final class ReadMemory {
-  /** Buffer memory per stream. A stream buffers about five events, so this fits 1 MiB messages. */
+  /** Buffer memory per read stream: enough for about five batches of 1 MiB each. */
   static final long STREAM_BYTES = 6 << 20;
 
   private static final int STREAM_EVENTS = 5;
@@ -34,9 +34,8 @@ final class ReadMemory {
   private final HeapBudget budget;
   private final WaitQueue line;
 
-  // These two queues limit concurrency rather than memory. Client scans are slow and archive
-  // reads may hang, so each kind gets at most half of the read streams. Such a read waits in
-  // its own queue first, and then in the main queue for memory.
+  // API scans are slow and archive reads may hang, so each kind may use at most half of the read
+  // streams. Such a read first waits in one of these queues, and then for memory.
   private final WaitQueue clientScans;
   private final WaitQueue archiveReads;
 
@@ -75,34 +74,31 @@ final class ReadMemory {
 
   /** Completes with a permit for one stream, which the caller must close. */
   CompletionStage<Permit> reserve(ReadReply.Stored stored) {
-    // Frame headers make an event of small messages many times larger than the original publish.
+    // With small messages, the frame headers can make a stored batch many times its payload size.
     long headerBytes = stored.eventMessagesMax() * MessageFrame.HEADER_BYTES;
     // Allow two streams even on a small heap. Otherwise, one that hangs on the archive would
     // block all reads from the disk.
     long bytes =
         Math.max(Math.min(STREAM_BYTES, budget.bytesMax() / 2), STREAM_EVENTS * headerBytes);
     return stored.isEvicted()
-        ? enter(archiveReads, bytes).thenCompose(slot -> enterWith(slot, bytes))
+        ? enter(archiveReads, bytes).thenCompose(archivePermit -> enterWith(archivePermit, bytes))
         : enter(line, bytes);
   }
 
-  /**
-   * Waits for memory on behalf of an archive read that already has a {@code slot} among the
-   * concurrent archive reads. The slot is released with the memory, or when the read is rejected.
-   */
-  private CompletionStage<Permit> enterWith(Permit slot, long bytes) {
+  /** Reserves memory for an admitted archive read. Closing the result releases both permits. */
+  private CompletionStage<Permit> enterWith(Permit archivePermit, long bytes) {
     return enter(line, bytes)
         .whenComplete(
             (memory, failure) -> {
               if (failure != null) {
-                slot.close();
+                archivePermit.close();
               }
             })
         .thenApply(
             memory ->
                 () -> {
                   memory.close();
-                  slot.close();
+                  archivePermit.close();
                 });
   }
 
@@ -121,20 +117,17 @@ final class ReadMemory {
     return turn.thenApply(go -> reservation::close);
   }
 
-  /** Runs a read that closes its own stream, as soon as memory is available. */
+  /** Runs a read as soon as memory is available. The read must close the stream that it opens. */
   <T> CompletionStage<T> run(ReadReply.Stored stored, Supplier<CompletionStage<T>> read) {
-    return holding(reserve(stored), read);
+    return withPermit(reserve(stored), read);
   }
 
-  /**
-   * Runs a client's scan. Scans can take a long time, so they get at most half of the streams, but
-   * at least one.
-   */
+  /** Runs a scan for an API request. Scans are slow, so they may use only half the read memory. */
   <T> CompletionStage<T> runForClient(Supplier<CompletionStage<T>> scan) {
-    return holding(enter(clientScans, STREAM_BYTES), scan);
+    return withPermit(enter(clientScans, STREAM_BYTES), scan);
   }
 
-  private static <T> CompletionStage<T> holding(
+  private static <T> CompletionStage<T> withPermit(
       CompletionStage<Permit> reserved, Supplier<CompletionStage<T>> read) {
     return reserved.thenCompose(
         permit ->

@@ -10,11 +10,7 @@ import java.util.function.Supplier;
 /** Where the batch with a given offset can be read. */
 public sealed interface ReadReply {
 
-  /**
-   * The batch is in memory.
-   *
-   * @param batches the batch that contains the offset and, if requested, some of the following ones
-   */
+  /** The batch is in memory. The list starts with it, and may include the following ones. */
   record Found(List<MessageBatch> batches) implements ReadReply {
     public MessageBatch first() {
       return batches.get(0);
@@ -69,10 +65,11 @@ public sealed interface ReadReply {
 
   /** Locates the events of a partition's segments. Thread-safe. */
   interface Locator {
-    /** The events of a segment starting at a sequence number. */
     Stored locate(Segment segment, long fromSequenceNr);
   }
 
-  /** The batch does not exist yet, or all messages below {@code nextOffset} have been deleted. */
+  /**
+   * The message is deleted, lost or not yet written. Reading can continue at {@code nextOffset}.
+   */
   record Missing(long nextOffset) implements ReadReply {}
 }

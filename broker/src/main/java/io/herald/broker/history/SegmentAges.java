@@ -8,9 +8,9 @@ import java.util.function.LongPredicate;
 /**
  * The ages of a partition's segments at a point in time. Times are epoch milliseconds.
  *
- * @param topicRecoveredMillis when the topic was last rebuilt after a recovery; near 0 = never
- * @param idleMillis the time since the open segment was written or recovered
- * @param mayExpire {@link NodeClock#mayExpire}
+ * @param topicRecoveredMillis when a recovery last rebuilt the topic; 0 or close to 0 if none has
+ * @param idleMillis the time since the open segment was last written or recovered
+ * @param mayExpire the check for recent clock jumps, {@link NodeClock#mayExpire}
  */
 public record SegmentAges(
     ManifestState manifest,
@@ -20,9 +20,9 @@ public record SegmentAges(
     LongPredicate mayExpire) {
 
   /**
-   * When a segment was last written. If an incorrect clock gave it a future timestamp, the next
-   * segment's time is used instead. Otherwise, retention could delete neither this segment nor any
-   * later one.
+   * The time of a segment's last write. If a wrong clock recorded a future time, this returns the
+   * next segment's time instead. A future time would keep retention from deleting this segment and
+   * all later segments.
    */
   public long writtenMillis(Segment segment) {
     if (isDated(segment)) {
@@ -39,10 +39,7 @@ public record SegmentAges(
     return !segment.isOpen() && !NodeClock.isFuture(segment.sealedAtMillis(), nowMillis);
   }
 
-  /**
-   * Whether this much time has passed since {@code sinceMillis}, and the clock is trusted for that
-   * duration.
-   */
+  /** Whether {@code ageMillis} have passed since a time, and the clock has not jumped recently. */
   public boolean hasPassed(long sinceMillis, long ageMillis) {
     return sinceMillis + ageMillis <= nowMillis && mayExpire.test(ageMillis);
   }
@@ -56,7 +53,6 @@ public record SegmentAges(
     return hasPassed(retainedFromMillis(segment), ageMillis);
   }
 
-  /** When the retention period of a segment started. */
   public long retainedFromMillis(Segment segment) {
     long restored = Math.max(manifest.restores().lastMillis(), topicRecoveredMillis);
     return Math.max(writtenMillis(segment), NodeClock.isFuture(restored, nowMillis) ? 0 : restored);

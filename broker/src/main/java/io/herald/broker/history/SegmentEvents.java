@@ -17,14 +17,13 @@ import java.util.stream.IntStream;
 import scala.PartialFunction;
 
 /**
- * Reads a segment's events once: from the local copy as far as that is intact, and the rest from
- * the archive. Callers skip any messages that are omitted here, so this class omits only corrupt
- * records and messages that an operator has declared lost. If files are missing and the archive has
- * no copy, the read fails.
+ * Reads a segment's events once. It reads the local copy as far as that copy is intact, and the
+ * rest from the archive. Callers never see an omitted message again, so this class omits only
+ * corrupt records and messages that an operator has declared lost. If files are missing and not
+ * archived, the read fails.
  *
- * <p>The manifest records that a segment is archived or deleted before its local copy is purged,
- * except on a full disk. It is therefore enough to consult the manifest after reaching the end of
- * the local copy.
+ * <p>Except on a full disk, the manifest lists a segment as archived or deleted before its files
+ * are deleted. It is therefore enough to check the manifest when the local events run out.
  */
 final class SegmentEvents {
   private final ReadReply.Stored stored;
@@ -100,8 +99,8 @@ final class SegmentEvents {
   }
 
   /**
-   * Fails the read as missing if the store has no events at all for a segment that should contain
-   * messages. The store cannot report this itself if it has lost every trace of the segment.
+   * Fails the read if the store has no events for a segment that should contain messages. The store
+   * cannot detect the loss itself if nothing at all is left of the segment.
    */
   private Source<EventEnvelope, NotUsed> failIfEmpty(NodeArchive archive) {
     return read(1, Long.MAX_VALUE)

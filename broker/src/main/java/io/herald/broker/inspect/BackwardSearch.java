@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 
 /**
  * Searches a partition from its newest message to its oldest. Stores can only be read forward, so
- * it reads windows that double in size, and retains the last hits of each. Each instance runs once.
+ * it reads ranges that double in size, and keeps the last hits of each. Each instance runs once.
  *
  * <pre>
  *   start │. . . . . . .│──── 4 ────►│─ 3 ─►│2 ►│1 ►│ end
@@ -51,7 +51,7 @@ final class BackwardSearch {
     this.start = start;
   }
 
-  /** Searches below {@code tail}. An incomplete result has a start time, unless the limit is 0. */
+  /** Searches the offsets below {@code tail}, newest first. */
   CompletionStage<SearchFound> run(long tail) {
     CompletionStage<Long> last =
         search.toNanos() == Long.MAX_VALUE || search.limit() == 0

@@ -41,12 +41,7 @@ public record CancelMessage(long id, ChannelName channel) implements PartitionRe
         });
   }
 
-  /**
-   * The part of the cancellation that runs in the channel's actor.
-   *
-   * @param dueMillis the due time that the message was published with, in epoch milliseconds; 0 =
-   *     not deferred
-   */
+  /** Runs in the channel's actor. {@code dueMillis} is the message's due time in the log, or 0. */
   private record Task(CancelMessage request, long dueMillis) implements ChannelTask {
     @Override
     public ChannelName channel() {

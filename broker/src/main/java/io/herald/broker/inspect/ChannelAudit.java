@@ -1,5 +1,6 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerCounts;
 import io.herald.broker.delivery.LedgerCounts.Difference;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
@@ -28,10 +29,7 @@ import java.util.concurrent.CompletableFuture;
  */
 record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Closing closing) {
 
-  /**
-   * Builds the channel's final counts from what only the partition knows: its end offset, and any
-   * discrepancies between the channel and the log.
-   */
+  /** Completes the audit with the log end offset and the discrepancies found by the partition. */
   interface Closing {
     ChannelMessageCounts close(long tail, List<Discrepancy> more);
   }
@@ -54,35 +52,14 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     LedgerCounts ledger = channel.ledger().view().counts();
     long from = Math.min(channel.startOffset(), ledger.ackFloor());
     Restores restores = channel.restores();
-    long finished =
-        ledger.finishedFrom(from) - restores.gaps().within(from, ledger.readOffset()).offsetCount();
+    long finished = finished(ledger, stored, restores, from);
+    List<Discrepancy> differences = differences(channel.ledger(), ledger, stored);
+    checkTotal(ledger, finished, restores.count(from, ledger.readOffset()), differences);
     long dead = channel.ledger().deadLetteredCount();
     long expired = channel.ledger().expiredCount();
     long skipped = channel.ledger().skippedCount();
     long dropped = channel.ledger().droppedCount();
-    List<Difference> found = ledger.differences();
-    List<Discrepancy> differences = new ArrayList<>();
-    if (stored.cursor().isPresent()) {
-      CursorState cursor = stored.cursor().get();
-      found = ledger.against(cursor, stored.isCurrent());
-      if (stored.isCurrent()) {
-        finished =
-            restores.count(from, cursor.readTo())
-                - cursor.unfinished().offsetCount()
-                - DeferredSpan.count(cursor.parked());
-        compare("dead-lettered", dead, cursor.retired().dead().count(), differences);
-        compare("expired", expired, cursor.retired().expired().count(), differences);
-        compare("skipped", skipped, cursor.retired().skipped().count(), differences);
-        compare("dropped", dropped, cursor.retired().dropped(), differences);
-      }
-    }
-    long retired = dead + expired + skipped + dropped;
-    long byClients = finished - retired;
-    long unfinished =
-        ledger.waiting() + ledger.inFlight() + ledger.deferred() + ledger.deadLettering();
-    found.forEach(each -> differences.add(difference(each)));
-    compare("read", finished + unfinished, restores.count(from, ledger.readOffset()), differences);
-
+    long byClients = finished - (dead + expired + skipped + dropped);
     long readableTo = channel.readableTo();
     long lost = channel.ledger().unreadWithin(channel.ledger().lost(), readableTo).offsetCount();
     long cancelled = channel.ledger().cancelledUnread().headSet(readableTo).size() + lost;
@@ -111,10 +88,55 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
         });
   }
 
-  private static void compare(String what, long here, long stored, List<Discrepancy> differences) {
-    if (here != stored) {
-      String both = what + ": " + here + " by message state, but " + stored + " by the counters";
-      differences.add(new Discrepancy(both, 0, List.of()));
+  /** Counts the finished messages, from the stored cursor if that is up to date. */
+  private static long finished(
+      LedgerCounts ledger, StoredCursor stored, Restores restores, long from) {
+    if (cursor(stored) != Cursor.CURRENT) {
+      long gaps = restores.gaps().within(from, ledger.readOffset()).offsetCount();
+      return ledger.finishedFrom(from) - gaps;
+    }
+    CursorState cursor = stored.cursor().orElseThrow();
+    return restores.count(from, cursor.readTo())
+        - cursor.unfinished().offsetCount()
+        - DeferredSpan.count(cursor.parked());
+  }
+
+  private static List<Discrepancy> differences(
+      ChannelLedger ledger, LedgerCounts counts, StoredCursor stored) {
+    List<Discrepancy> all = new ArrayList<>();
+    if (cursor(stored) == Cursor.CURRENT) {
+      var retired = stored.cursor().orElseThrow().retired();
+      compare("dead-lettered", ledger.deadLetteredCount(), retired.dead().count(), all);
+      compare("expired", ledger.expiredCount(), retired.expired().count(), all);
+      compare("skipped", ledger.skippedCount(), retired.skipped().count(), all);
+      compare("dropped", ledger.droppedCount(), retired.dropped(), all);
+    }
+    stored
+        .cursor()
+        .map(cursor -> counts.against(cursor, stored.isCurrent()))
+        .orElse(counts.differences())
+        .forEach(each -> all.add(difference(each)));
+    return all;
+  }
+
+  private static void compare(String what, long inMemory, long stored, List<Discrepancy> all) {
+    if (inMemory != stored) {
+      String both = what + ": " + inMemory + " in memory, but " + stored + " in the stored cursor";
+      all.add(new Discrepancy(both, 0, List.of()));
+    }
+  }
+
+  private static void checkTotal(
+      LedgerCounts ledger, long finished, long read, List<Discrepancy> all) {
+    long sum =
+        finished
+            + ledger.waiting()
+            + ledger.inFlight()
+            + ledger.deferred()
+            + ledger.deadLettering();
+    if (sum != read) {
+      String both = "read: " + sum + " summed over all states, but " + read + " by offsets";
+      all.add(new Discrepancy(both, 0, List.of()));
     }
   }
 

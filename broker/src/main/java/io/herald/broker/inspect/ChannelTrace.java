@@ -40,7 +40,6 @@ public record ChannelTrace(
     Optional<String> reason,
     boolean mayBeDeadLettered) {
 
-  /** A trace without details about a failure or an outcome. */
   public ChannelTrace(
       ChannelName channel,
       State state,
@@ -79,8 +78,8 @@ public record ChannelTrace(
       return known;
     }
     TraceEvent last = timeline.get(timeline.size() - 1);
-    // Report the last event as the outcome, except for a FIN at the attempt where some client
-    // libraries give up. That FIN could mean that the message was either processed or discarded.
+    // The last recorded event is the outcome, unless it is a FIN at the attempt limit of common
+    // client libraries. They also send that FIN when they discard a message unprocessed.
     return last.isFinal() && !(last.isFinish() && last.attempts() == ChannelAccess.GIVE_UP_ATTEMPT)
         ? last.what()
         : known;
@@ -173,7 +172,6 @@ public record ChannelTrace(
           || what.equals(word(MessageEvent.DEAD_LETTERED));
     }
 
-    /** Whether a client finished the message. */
     public boolean isFinish() {
       return what.equals(FINISHED);
     }

@@ -6,7 +6,6 @@ import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.Outcomes.Ending;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.inspect.ChannelTrace.State;
-import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.NodeClock;
@@ -20,10 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/**
- * Shows the messages of a channel: their states from the ledger, with the names of the clients that
- * have them in flight.
- */
+/** Describes the states of a channel's messages, including which clients have them in flight. */
 public final class ChannelView {
   private static final Comparator<Deferral> BY_DUE_TIME =
       Comparator.comparingLong(Deferral::dueMillis).thenComparing(Deferral::offset);
@@ -40,9 +36,7 @@ public final class ChannelView {
     this.clients = channel.clients();
   }
 
-  /**
-   * The state of a message for this channel; {@code dueMillis} is its due time in the log, or 0.
-   */
+  /** The state of a message in this channel; {@code dueMillis} is its due time in the log, or 0. */
   ChannelTrace trace(long offset, long dueMillis) {
     if (!channel.ledger().parked().contains(offset, dueMillis)) {
       return trace(offset);
@@ -52,7 +46,7 @@ public final class ChannelView {
         : new ChannelTrace(name, State.WAITING, 0, "", "", "", 0, 0, List.of());
   }
 
-  /** The state of the message at this offset, which must not be parked. */
+  /** The state of a message. For a deferred message that is not in memory, use the overload. */
   public ChannelTrace trace(long offset) {
     MessageState seen = view.at(offset);
     if (seen.place() == Place.FINISHED) {
@@ -152,9 +146,8 @@ public final class ChannelView {
   }
 
   /**
-   * The deferred messages that are due first, whether or not the channel has read them. Messages
-   * parked in the log are tracked in spans of many offsets, and only the earliest of each is
-   * listed.
+   * Lists deferred messages, earliest due time first. Deferred messages that are not in memory are
+   * tracked as offset ranges, and only the earliest message of each range is listed.
    */
   private Stream<Peeked> deferred(int limit) {
     long now = NodeClock.millis();
@@ -175,8 +168,7 @@ public final class ChannelView {
 
   private ChannelTrace traceOf(Deferral message) {
     boolean isInMemory = view.at(message.offset()).place() == Place.DEFERRED;
-    return trace(
-        message.offset(), isInMemory ? 0 : message.dueMillis()); // 0 = skip the parked check
+    return trace(message.offset(), isInMemory ? 0 : message.dueMillis());
   }
 
   private Stream<DeferredSpan> spans() {
@@ -186,11 +178,7 @@ public final class ChannelView {
 
   private record Deferral(long offset, long dueMillis) {}
 
-  /**
-   * Some of the messages in a state, and how many there are.
-   *
-   * @param isPartial whether messages are missing between the listed ones
-   */
+  /** A page of messages and their total count. If {@code isPartial}, the page may have gaps. */
   record Listed(List<Peeked> messages, long total, boolean isPartial) {}
 
   /** A message whose body has not been read yet. */

@@ -11,6 +11,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
@@ -29,12 +30,8 @@ import java.util.stream.IntStream;
  * @param archiveMillis how long the check of the archive may take
  */
 public record CheckConsistency(long archiveMillis) implements PartitionRequest, Retryable {
-  /** The longest time for checking the archive; well within the request's timeout. */
-  public static final long ARCHIVE_MILLIS_MAX = 8_000;
-
-  /** Allows the maximum time for checking the archive. */
   public CheckConsistency() {
-    this(ARCHIVE_MILLIS_MAX);
+    this(Timeouts.ARCHIVE_WAIT.toMillis());
   }
 
   /**
@@ -57,15 +54,15 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
    * The state of a partition's objects in the archive.
    *
    * @param objects the number of archived segments
-   * @param read how many objects were downloaded and are intact; the next check continues from
-   *     there
+   * @param read how many objects were downloaded and found intact; the next check resumes after
+   *     them
    * @param differences the first missing or corrupt objects, at most {@value #BAD_OBJECTS_MAX}
-   * @param error why the check is incomplete; empty if it is not
+   * @param error why the check is incomplete; empty if it is complete
    */
   public record ArchiveCheck(int objects, int read, List<Discrepancy> differences, String error) {
     static final int BAD_OBJECTS_MAX = 100;
 
-    /** Describes an audit of the archive with this ID, which is 0 if it is unknown. */
+    /** Converts an audit's result. {@code archiveId} is 0 if the archive's ID is unknown. */
     static ArchiveCheck of(ArchiveAudit audit, int archiveId) {
       List<Discrepancy> found = new ArrayList<>();
       for (BadObject bad : audit.bad().subList(0, Math.min(BAD_OBJECTS_MAX, audit.bad().size()))) {
@@ -92,7 +89,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
 
     private static String otherCopy(ArchiveAudit audit, int archiveId, BadObject bad) {
       if (bad.isLocal()) {
-        return "it is uploaded again from the disk";
+        return "it will be uploaded again from the local copy";
       }
       boolean isKnown = archiveId != 0 && bad.segment().archived().archiveId() != 0;
       return isKnown && !audit.isFrom(archiveId, bad.segment())
@@ -137,7 +134,6 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
       Cursor cursor,
       List<Discrepancy> differences) {
 
-    /** How current the stored cursor is. */
     public enum Cursor {
       /** Up to date, so the messages stored as finished must match the ledger exactly. */
       CURRENT,
@@ -159,7 +155,6 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
   public record Discrepancy(String what, long messages, List<String> offsets) {
     static final int RANGES_MAX = 100;
 
-    /** Creates a discrepancy for a range of messages; {@code end} is exclusive. */
     static Discrepancy of(String what, Restores restores, long first, long end) {
       return new Discrepancy(what, restores.count(first, end), List.of(range(first, end)));
     }
@@ -171,7 +166,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
 
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
-    long storeMillis = Math.min(archiveMillis, SkipLost.STORE_AUDIT_LIMIT.toMillis());
+    long storeMillis = Math.min(archiveMillis, Timeouts.STORE_AUDIT.toMillis());
     CompletionStage<Optional<Discrepancy>> onDisk =
         partition
             .findMissingSegments(Duration.ofMillis(storeMillis))
@@ -240,9 +235,9 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
   }
 
   /**
-   * Compares the channel's counts with the partition's log. The log's offsets were sampled before
-   * the channel was audited, so the log may have grown or lost finished messages to retention
-   * since.
+   * Checks that the channel sees all messages of the log, and that the log has all messages that
+   * the channel needs. Read {@code releasedBefore} and {@code first} before auditing the channel,
+   * because the log keeps changing during the audit.
    */
   private static List<Discrepancy> against(
       PartitionAccess partition, long releasedBefore, long first, ChannelAudit audit) {

@@ -12,10 +12,7 @@ import io.herald.protocol.message.MessageId;
 import java.time.Instant;
 import java.util.Optional;
 
-/**
- * Queries the range of offsets and times that the retained messages cover; returns {@link
- * HistoryRange}.
- */
+/** Queries the offsets and times of the retained messages; returns {@link HistoryRange}. */
 public record DescribeHistory() implements PartitionRequest, Retryable {
 
   /**

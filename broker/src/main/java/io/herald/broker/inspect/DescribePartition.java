@@ -147,7 +147,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
   /** An age; serialized to JSON as a number of milliseconds. */
   public record Age(Instant since) {}
 
-  /** The part of the lag that the channel tracks. Timestamps must be read from the log. */
+  /** A snapshot of a channel's counters and positions, taken in the channel's actor. */
   private record Seen(
       ChannelName name,
       boolean isPaused,
@@ -195,21 +195,12 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         partition.id().topic().isEphemeral()
             ? tail - first
             : partition.extent().messagesFrom(first);
-    long[] offsets =
-        LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Seen::ackFloor))
-            .map(offset -> restores.advance(offset, 0))
-            .filter(offset -> offset >= first && offset < tail)
-            .sorted()
-            .distinct()
-            .toArray();
-    new MessageReader(partition, offsets, 0, Long.MAX_VALUE)
+    new MessageReader(partition, oldestOffsets(partition, channels), 0, Long.MAX_VALUE)
         .toleratingOutage()
         .read(
             replyTo,
             read -> {
-              Map<Long, Instant> times = new HashMap<>();
-              read.messages()
-                  .forEach(each -> times.put(MessageId.offset(each.id()), each.publishedAt()));
+              Map<Long, Instant> times = publishTimes(read);
               LogExtent extent = partition.extent();
               PartitionContents contents =
                   new PartitionContents(
@@ -224,19 +215,40 @@ public record DescribePartition() implements PartitionRequest, Retryable {
                       held,
                       Optional.ofNullable(times.get(restores.advance(first, 0))),
                       channels.stream()
-                          .map(seen -> lag(seen, partition, tail, times, extent))
+                          .map(seen -> lag(seen, partition, extent, tail, times))
                           .toList());
-              replyTo.answer(
-                  new PartitionDescription(
-                      partition.topic().paused(),
-                      TopicOrder.of(partition.topic().spec()),
-                      AppliedSettings.of(partition),
-                      contents));
+              replyTo.answer(describe(partition, contents));
             });
   }
 
+  /** The offsets of the oldest retained message and of each channel's oldest unfinished one. */
+  private static long[] oldestOffsets(PartitionAccess partition, List<Seen> channels) {
+    long first = partition.firstOffset();
+    return LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Seen::ackFloor))
+        .map(offset -> partition.restores().advance(offset, 0))
+        .filter(offset -> offset >= first && offset < partition.tail())
+        .sorted()
+        .distinct()
+        .toArray();
+  }
+
+  private static Map<Long, Instant> publishTimes(MessageReader.MessagesRead read) {
+    Map<Long, Instant> times = new HashMap<>();
+    read.messages().forEach(each -> times.put(MessageId.offset(each.id()), each.publishedAt()));
+    return times;
+  }
+
+  private static PartitionDescription describe(
+      PartitionAccess partition, PartitionContents contents) {
+    return new PartitionDescription(
+        partition.topic().paused(),
+        TopicOrder.of(partition.topic().spec()),
+        AppliedSettings.of(partition),
+        contents);
+  }
+
   private static ChannelLag lag(
-      Seen seen, PartitionAccess partition, long tail, Map<Long, Instant> times, LogExtent extent) {
+      Seen seen, PartitionAccess partition, LogExtent extent, long tail, Map<Long, Instant> times) {
     Restores restores = partition.restores();
     long unread =
         Math.max(0, restores.count(seen.readOffset(), tail) - extent.lostFrom(seen.readOffset()));

@@ -16,10 +16,7 @@ import java.util.function.Function;
  * whole bodies would block the partition's event loop. Thread-safe.
  */
 public final class FilteredPeek {
-  /**
-   * Once this many bytes have been read from all partitions together, each remaining partition is
-   * queried only once.
-   */
+  /** A peek stops sending follow-up requests once it has read this much across all partitions. */
   private static final long READ_BYTES_MAX = 64 << 20;
 
   private final MessageFilter.Matcher filter;
@@ -27,9 +24,7 @@ public final class FilteredPeek {
   private final AtomicLong readBytes = new AtomicLong();
 
   /**
-   * Creates a filtered peek.
-   *
-   * @param asking sends a request; the stage that it returns must not complete on an event loop
+   * {@code asking} sends a request. The stage that it returns must not complete on an event loop.
    */
   public FilteredPeek(
       MessageFilter filter,
@@ -38,7 +33,7 @@ public final class FilteredPeek {
     this.asking = asking;
   }
 
-  /** Responds to a request from {@link MessageQuery#collect} with only the matching messages. */
+  /** Sends a peek request, repeatedly if necessary, and keeps only the matching messages. */
   public CompletionStage<SortedMap<Integer, ChannelPeek>> ask(PeekChannel peek) {
     if (peek.limit() == 0) {
       return asking.apply(peek);

@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Lists the busiest keys of an ordered channel; returns {@link KeysListed}. The ledger has only the
- * hashes of keys, so this reads each key's active message.
+ * Lists the busiest keys of an ordered channel; returns {@link KeysListed}. The channel has only
+ * the hashes of keys, so this reads one message of each key from the log.
  *
  * @param partition the partition index, or {@link PartitionRequest#ALL}
  * @param limit maximum number of keys per partition, 0 to {@value #LIMIT_MAX}
@@ -50,12 +50,12 @@ public record ListKeys(int partition, ChannelName channel, int limit)
   }
 
   /**
-   * A key and the message that its other messages wait for.
+   * An ordering key and its active message, which blocks the later messages with that key.
    *
    * @param key empty if the channel is ordered by partition, or the message cannot be read
    * @param waiting number of later messages with this key that the channel has read
-   * @param isAtLimit whether this is the longest queue in a partition that has stopped reading
-   *     because too many messages are waiting
+   * @param isAtLimit whether the partition has stopped reading because too many messages are
+   *     waiting, and this key has the longest queue
    * @param reason why the message last failed; empty if it has not, or if that is not known
    */
   public record BusyKey(

@@ -38,9 +38,8 @@ public record MessageFilter(
   public static final MessageFilter ANY = containing("");
 
   private static final JsonFactory JSON = UntrustedJson.factory();
-  private static final ByteSearch ESCAPE = new ByteSearch("\\"); // escapes can hide a field name
+  private static final ByteSearch ESCAPE = new ByteSearch("\\");
 
-  /** Creates a filter with no condition on the deduplication key. */
   public MessageFilter(
       String contains, String field, String value, String header, Optional<String> key) {
     this(contains, field, value, header, key, Optional.empty());
@@ -51,12 +50,10 @@ public record MessageFilter(
     return new MessageFilter("", "", "", "", Optional.empty(), Optional.of(dedupKey));
   }
 
-  /** A filter with no other condition than text in the body. */
   public static MessageFilter containing(String text) {
     return new MessageFilter(text, "", "", "", Optional.empty());
   }
 
-  /** Prepares the filter for matching many bodies. */
   public Matcher matcher() {
     return new Matcher(this);
   }
@@ -91,10 +88,7 @@ public record MessageFilter(
       return whole.shown(bodyBytesMax, match(whole.body(), 0, whole.body().length));
     }
 
-    /**
-     * The message whose frame starts at {@code at}, truncated as by {@link #shown}; empty if it
-     * does not match.
-     */
+    /** The message whose frame starts at {@code at}, with a truncated body; empty if no match. */
     Optional<StoredMessage> select(MessageBatch batch, int at, long offset, int bodyBytesMax) {
       byte[] bytes = batch.bytes();
       int from = at + MessageFrame.HEADER_BYTES;
@@ -116,7 +110,7 @@ public record MessageFilter(
 
     /** The value of the field; empty if the body is not in UTF-8. */
     private Optional<Excerpt> field(byte[] bytes, int from, int to) {
-      String body = new String(bytes, from, to - from, UTF_8); // the parser counts characters
+      String body = new String(bytes, from, to - from, UTF_8); // for character offsets
       try (JsonParser json = JSON.createParser(body)) {
         JsonToken token = path.seek(json);
         if (token == null) {
@@ -145,7 +139,7 @@ public record MessageFilter(
       return !headers.isEmpty() && header[1].equals(Headers.parse(headers).get(header[0]));
     }
 
-    /** Quick check: whether the body contains the name of the field at all. */
+    /** Quick check: whether the body has the field's name, or a JSON escape that could hide it. */
     private boolean mayHave(byte[] bytes, int from, int to) {
       return requiredName.isIn(bytes, from, to) || ESCAPE.isIn(bytes, from, to);
     }

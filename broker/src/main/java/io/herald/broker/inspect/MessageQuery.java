@@ -37,13 +37,12 @@ public interface MessageQuery extends PartitionRequest {
     return bodyBytesMax() == Integer.MAX_VALUE ? 2 : 8;
   }
 
-  /** A copy of this request for another partition, or {@link #ALL}, with a different limit. */
+  /** Copies this query with a new message limit and partition index, which may be {@link #ALL}. */
   MessageQuery narrowed(int index, int messagesMax);
 
   /**
-   * First queries all partitions for their positions only, and then fetches messages from those
-   * that have any. Once the total size limit is reached, the remaining partitions contribute only
-   * their position, which tells the client where to continue.
+   * Asks all partitions whether they have messages, and then fetches from those that do, a few at a
+   * time. After {@link #TOTAL_BYTES}, the remaining partitions report only where to continue.
    *
    * @param asking sends a request and returns the responses by partition
    */

@@ -38,12 +38,7 @@ public final class MessageReader {
   private long missingFrom; // the latest run of offsets that was found to be missing
   private long missingTo;
 
-  /**
-   * Prepares to read the messages at these offsets.
-   *
-   * @param bodyBytesMax number of bytes to return of each body
-   * @param totalBytesMax total size of the bodies after which reading stops
-   */
+  /** Returns up to {@code bodyBytesMax} of each body, and stops after {@code totalBytesMax}. */
   public MessageReader(
       PartitionAccess partition, long[] offsets, int bodyBytesMax, long totalBytesMax) {
     this.partition = partition;
@@ -100,10 +95,7 @@ public final class MessageReader {
   }
 
   /**
-   * Reads the remaining messages.
-   *
-   * @param replyTo receives an error if they cannot be read
-   * @param then receives the messages; runs in the partition's actor
+   * Reads the messages and runs {@code then} in the partition's actor, or replies with an error.
    */
   public void read(ReplyTarget replyTo, Consumer<MessagesRead> then) {
     while (next < offsets.length && bytes < totalBytesMax) {
@@ -144,14 +136,12 @@ public final class MessageReader {
   }
 
   /**
-   * The messages that were read.
+   * The messages that were read, in the requested order.
    *
-   * @param messages in the requested order, excluding those no longer stored
    * @param lost the offsets of messages that are no longer stored
    * @param unreadable the offsets of messages that the archive did not return, if that is tolerated
    * @param isTruncated whether further messages were omitted because of their size
-   * @param missingTo no message is stored between the last offset that was read and this one, if
-   *     this one is higher
+   * @param missingTo if the last requested offset is in a gap of the log, the end of that gap
    */
   public record MessagesRead(
       List<StoredMessage> messages,

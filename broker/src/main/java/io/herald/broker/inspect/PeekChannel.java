@@ -23,8 +23,8 @@ import java.util.Map;
  * @param partition the partition index, or {@link PartitionRequest#ALL}
  * @param limit maximum number of messages per partition, 0 to {@value #LIMIT_MAX}
  * @param bodyBytesMax number of bytes to return of each body
- * @param skip number of messages to skip, 0 to {@value #SKIP_MAX} per partition, by partition
- *     index; 0 for the others
+ * @param skip maps a partition index to the number of messages to skip there, at most {@value
+ *     #SKIP_MAX}. Partitions without an entry skip none
  */
 public record PeekChannel(
     int partition,
@@ -36,17 +36,17 @@ public record PeekChannel(
     implements MessageQuery, Retryable {
 
   /**
-   * Messages of a channel on one partition, in an order that depends on their state: in-flight
-   * messages by offset, deferred ones by due time, and ready ones in delivery order.
+   * Messages of a channel on one partition. In-flight messages are sorted by offset, deferred
+   * messages by due time, and ready messages in delivery order.
    *
    * @param entries up to the requested limit
    * @param lost the IDs of matching messages that are missing from the log
    * @param unreadable the IDs of matching messages that the archive cannot return now, or whose
    *     segment is missing
-   * @param isTruncated whether entries may be missing although the limit was not reached. Messages
-   *     are omitted if they are too large, are parked in the log, or turn out to be deferred or for
-   *     another channel
-   * @param seen number of messages up to the last one that was read, including skipped ones
+   * @param isTruncated whether entries may be missing although the limit was not reached. A message
+   *     is omitted if it is too large, is deferred and not tracked in memory, or turns out to be
+   *     deferred or for another channel
+   * @param seen number of messages that this request skipped or read
    * @param hasMore whether more messages follow
    * @param total number of messages in this state
    */
@@ -78,30 +78,14 @@ public record PeekChannel(
     public record Entry(StoredMessage message, ChannelTrace trace, int before) {}
   }
 
-  public enum PeekState {
-    READY,
-    INFLIGHT,
-    DEFERRED,
-    /** The ready messages that wait for an earlier message with the same key. */
-    WAITING_FOR_KEY,
-    /** The ready messages that have failed, and block their keys until an operator intervenes. */
-    BLOCKED,
-    /** Recently finished messages that a client probably discarded at its own attempt limit. */
-    GAVE_UP
-  }
-
   public static final int LIMIT_MAX = 1000;
 
   /** Maximum number of messages to skip, because skipping blocks the partition's other work. */
   public static final int SKIP_MAX = 100_000;
 
-  /**
-   * Maximum size of the bodies from one partition, excluding the last one; the same as for one
-   * delivery to another node.
-   */
+  /** Once a partition's response has this many body bytes, no more messages are added. */
   static final long BYTES_MAX = 256 * 1024;
 
-  /** Peeks into all partitions. */
   public static PeekChannel all(
       ChannelName channel,
       PeekState state,
@@ -129,7 +113,7 @@ public record PeekChannel(
         listed -> read(access, passed, listed, replyTo));
   }
 
-  /** Reads the messages. One more than requested is listed, to detect whether more follow. */
+  /** Reads the listed messages. The list has one extra entry if more messages follow. */
   private void read(PartitionAccess access, int passed, Listed listed, ReplyTarget replyTo) {
     List<Peeked> found = listed.messages();
     List<Peeked> peeked = found.subList(0, Math.min(limit, found.size()));

@@ -17,18 +17,15 @@ import java.util.function.Predicate;
 
 /**
  * Reads a range of a partition's retained messages in their stored format; returns {@link
- * HistoryPart}. Copies for a single channel, such as redriven messages, are omitted, because the
- * originals are already in the log.
+ * HistoryPart}. Omits messages that were republished to a single channel, for example by a redrive,
+ * because the originals are already in the log.
  *
  * @param from where to start; clamped to the oldest retained message
  * @param withKeys whether the frames include partition keys
  */
 public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
     implements PartitionRequest, Retryable {
-  /**
-   * Maximum size of a response, unless a single message is larger; small enough to send to another
-   * node.
-   */
+  /** Maximum size of a response, unless a single message is larger. */
   private static final int BYTES_MAX = 1 << 20;
 
   /**
@@ -60,7 +57,7 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
 
   /** Collects batches until the part is full. Not thread-safe. */
   private static final class Part implements Predicate<MessageBatch> {
-    private final List<FrameSlice> slices = new ArrayList<>(); // copied once all are known
+    private final List<FrameSlice> slices = new ArrayList<>();
     private int bytes;
     private final long from;
     private final Headers.Layout layout;
@@ -117,10 +114,8 @@ public record ReadHistory(int partition, SeekTarget from, boolean withKeys)
     }
 
     /**
-     * Builds the result. If the store has lost all remaining messages, the next offset is the tail,
-     * so that the caller does not wait for them.
-     *
-     * @param tail the offset after the last message when the read started
+     * Builds the result. If nothing could be read, it tells the caller to continue at {@code tail},
+     * the end of the log, so that the caller does not wait for lost messages.
      */
     HistoryPart found(long tail) {
       long at = next == from ? Math.max(next, tail) : next;

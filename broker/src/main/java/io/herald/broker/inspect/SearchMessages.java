@@ -29,8 +29,8 @@ import java.util.function.Predicate;
  * @param toNanos end of the search, in epoch nanoseconds
  * @param filter condition on the messages
  * @param limit maximum number of hits per partition; with 0, nothing is searched
- * @param scanBytes maximum number of bytes to search per partition, excluding the last message or,
- *     in a newest-first search, the last index interval
+ * @param scanBytes number of bytes to search per partition. A search may exceed this by one
+ *     message. A newest-first search may exceed it by the distance between two offset index entries
  * @param bodyBytesMax number of bytes to return of each body
  * @param isNewestFirst whether to search from the end of the range toward its start
  */
@@ -45,11 +45,7 @@ public record SearchMessages(
     boolean isNewestFirst)
     implements MessageQuery {
 
-  /**
-   * The hits in one partition, and the range that was searched.
-   *
-   * @param hits in the order of the search
-   */
+  /** The range of one partition that was searched, and its hits in search order. */
   public record SearchFound(SearchedRange range, List<StoredMessage> hits)
       implements MessageQuery.Messages {
     @Override
@@ -85,7 +81,7 @@ public record SearchMessages(
 
   public static final int LIMIT_MAX = 1000;
 
-  /** Maximum size of the hits in one partition, excluding the last one; the same as for peek. */
+  /** The search of a partition stops once its matching messages total this many bytes. */
   static final long HIT_BYTES_MAX = 256 * 1024;
 
   @Override
@@ -110,9 +106,7 @@ public record SearchMessages(
   }
 
   /**
-   * Passes batches to a visitor until it returns false.
-   *
-   * @param visitor created with the first offset to examine, which may be inside a batch
+   * Passes batches to a visitor until it returns false. The visitor is built from the start offset.
    */
   static <V extends Predicate<MessageBatch>> CompletionStage<V> scan(
       PartitionAccess access,
@@ -142,10 +136,7 @@ public record SearchMessages(
         .thenApply(found -> Math.max(first, Math.min(found, tail)));
   }
 
-  /**
-   * Searches the batches of a partition until it has found or read enough. Retains only the hits,
-   * not the batches. Not thread-safe.
-   */
+  /** Searches batches, oldest first, until it has found or read enough. Not thread-safe. */
   static final class HistorySearch implements Predicate<MessageBatch> {
 
     private final SearchMessages search;
@@ -210,11 +201,7 @@ public record SearchMessages(
           || bytes >= search.scanBytes();
     }
 
-    /**
-     * Builds the result.
-     *
-     * @param tail the offset after the last stored message
-     */
+    /** Builds the result; {@code tail} is the offset after the last stored message. */
     SearchFound found(long tail) {
       boolean isComplete = isPastEnd || !isEnough() || next >= tail;
       long to = isComplete && !isPastEnd ? Math.max(next, tail) : next;

@@ -17,6 +17,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyTarget;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.archive.SegmentArchive.Damage;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
@@ -26,7 +27,6 @@ import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -46,21 +46,11 @@ import org.slf4j.LoggerFactory;
  */
 public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements PartitionRequest {
   private static final Logger LOG = LoggerFactory.getLogger(SkipLost.class);
-  private static final Duration AUDIT_LIMIT = Duration.ofSeconds(7);
-
-  /**
-   * No further segments are checked after this time. It is short, so that a check in progress can
-   * still finish before the request times out.
-   */
-  static final Duration STORE_AUDIT_LIMIT = Duration.ofSeconds(3);
 
   /** The most segments that one request declares lost; limits the size of the manifest write. */
   private static final int OBJECTS_MAX = 1000;
 
-  /**
-   * The most corrupt archive objects that one request handles. Each is downloaded again, and all
-   * downloads must finish within the request's timeout.
-   */
+  /** The most corrupt objects per request. Each must be downloaded before the request times out. */
   private static final int CORRUPT_OBJECTS_MAX = 8;
 
   /**
@@ -87,7 +77,9 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
   /** The lost messages that a channel has not finished. */
   public record ChannelLoss(ChannelName channel, long discarded) {}
 
-  /** Skips the lost messages of all partitions, unless one of them rejects a dry run. */
+  /**
+   * Does a dry run on all partitions, and skips their lost messages only if the dry run succeeds.
+   */
   public static CompletionStage<PartitionResults> run(
       Broker broker, TopicName topic, DiscardPolicy policy, boolean isArchiveLost) {
     return broker
@@ -123,9 +115,10 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
    */
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
-    CompletionStage<List<MissingSegment>> onDisk = partition.findMissingSegments(STORE_AUDIT_LIMIT);
+    CompletionStage<List<MissingSegment>> onDisk =
+        partition.findMissingSegments(Timeouts.STORE_AUDIT);
     partition.when(
-        partition.auditArchive(AUDIT_LIMIT, !isChange(), replyTo.cancellation()),
+        partition.auditArchive(Timeouts.ARCHIVE_AUDIT, !isChange(), replyTo.cancellation()),
         replyTo,
         audit ->
             partition.when(onDisk, replyTo, local -> audited(partition, replyTo, audit, local)));
@@ -140,7 +133,8 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
     if (!audit.error().isEmpty()) {
       replyTo.reject(
           Reason.NOT_AVAILABLE,
-          "nothing counts as lost while the archive is failing: " + audit.error());
+          "cannot determine which messages are lost while the archive is failing: "
+              + audit.error());
     } else if (!lost.isEmpty()) {
       NodeArchive archive = partition.archive();
       partition.when(
@@ -173,13 +167,15 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
         && lost.stream().anyMatch(each -> !audit.isFrom(archiveId, each.segment()))) {
       replyTo.reject(
           Reason.DIFFERENT_ARCHIVE,
-          ("%s is not the archive that partition %d uploaded its missing segments to. Set --archive"
-                  + " back, or copy the objects. If that archive is permanently lost, add archive_lost=true (--archive-lost)")
+          ("%s is not the archive that partition %d uploaded its missing segments to."
+                  + " Restore the previous --archive setting, or copy the objects to this archive."
+                  + " If the old one is permanently lost, add archive_lost=true (--archive-lost)")
               .formatted(archive.location(), partition.id().index()));
     } else if (!archive.isSharedByReplicas(partition.id())) {
       replyTo.reject(
           Reason.NOT_AVAILABLE,
-          "another replica may have the objects, because not all have proved that they use this archive; see herald status");
+          "another replica may have the objects, because not all replicas have confirmed"
+              + " that they use this archive; see herald status");
     }
     return !replyTo.isAnswered();
   }
@@ -288,7 +284,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       replyTo.answer(result);
     } else if (policy == DiscardPolicy.REJECT
         && (result.discarded() > 0 || result.isIncomplete())) {
-      // The caller allows no discards, and its dry run found none, so this loss is more recent.
+      // The dry run found no unfinished messages to discard, so these were lost after it.
       replyTo.reject(Reason.NOT_AVAILABLE, "more messages were lost in the meantime; try again");
     } else {
       partition.declareLost(
@@ -307,11 +303,12 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
       return;
     }
     LOG.warn(
-        "partition {}: skipped {} lost messages, as an operator has requested; channels had not finished {}",
+        "partition {}: skipped {} lost messages at an operator's request;"
+            + " {} were unfinished, summed over all channels",
         partition.id(),
         result.messages(),
         result.discarded());
-    // Make a no-op round trip to each channel, so that its statistics are updated before we reply.
+    // Send each channel a no-op and wait, so that its statistics show the loss before the reply.
     partition.<Boolean>visitAll(
         replyTo, (name, channel, seen) -> seen.complete(true), all -> replyTo.answer(result));
   }

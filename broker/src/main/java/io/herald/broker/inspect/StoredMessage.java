@@ -44,7 +44,6 @@ public record StoredMessage(
     Optional<String> publisherClientId,
     Optional<String> publisherIdentity) {
 
-  /** Creates a message with no filter match, publisher client ID or publisher identity. */
   public StoredMessage(
       long id,
       long timestampNanos,
@@ -109,7 +108,7 @@ public record StoredMessage(
         "no message %s in topic %s".formatted(MessageId.toString(id), partition.id().topic()));
   }
 
-  /** The approximate size of its key and headers and of the included part of its body. */
+  /** The approximate size of the key, the headers, the truncated body and the match excerpt. */
   public int shownBytes() {
     return key.length()
         + headers.length()
@@ -129,10 +128,7 @@ public record StoredMessage(
     return Instant.ofEpochSecond(0, timestampNanos);
   }
 
-  /**
-   * The dead letter parsed from the full body; empty if a client published the message, regardless
-   * of its content. See {@link MessageBatch#isDeadLetter}.
-   */
+  /** The body parsed as a dead letter; empty if a client, not Herald, published the message. */
   public Optional<DeadLetter> deadLetter() {
     return isDeadLetter() ? DeadLetter.parse(body) : Optional.empty();
   }
@@ -146,7 +142,7 @@ public record StoredMessage(
     return audience.isEmpty() || audience.get().equals(channel);
   }
 
-  /** The message whose frame starts at {@code at}; the batch's bytes may be released afterwards. */
+  /** Copies the message whose frame starts at {@code at} out of a batch. */
   public static StoredMessage of(MessageBatch batch, int at, long offset, int bodyBytesMax) {
     byte[] frames = batch.bytes();
     int bodyAt = at + MessageFrame.HEADER_BYTES;

@@ -17,11 +17,7 @@ import java.util.List;
  */
 public record TraceMessage(long id, int bodyBytesMax) implements PartitionRequest, Retryable {
 
-  /**
-   * A message and its state in each channel.
-   *
-   * @param channels its state in each channel, sorted by channel name
-   */
+  /** A message and its state in each channel, sorted by channel name. */
   public record MessageTrace(StoredMessage message, List<ChannelTrace> channels)
       implements PartitionResult {}
 

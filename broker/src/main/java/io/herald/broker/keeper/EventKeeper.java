@@ -38,28 +38,23 @@ import java.util.stream.Stream;
 import org.slf4j.event.Level;
 
 /**
- * Stores the events of a persistence ID on behalf of a plain actor, its owner, which makes all
- * decisions. The owner can keep working while an event is being written. It sends one {@link
- * Persist} at a time; see {@link KeptState}.
- *
- * <p>Events confirmed with {@link Persisted} survive a crash; after {@link PersistFailed}, the
- * outcome is unknown.
+ * Stores the events of a persistence ID for its parent, a plain actor that makes all decisions and
+ * keeps working while an event is being written. The parent sends one {@link Persist} at a time;
+ * see {@link KeptState}.
  *
  * <p>The event-sourced actor is a child, {@link Writer}, which is replaced after each failure. If
- * Akka restarted it in place, the journal's remaining replies to the failed attempt would end up in
- * its stash. Akka stops unstashing at each of them, so a write stashed after them would wait
- * forever.
+ * Akka restarted it in place, the journal's late replies to the failed attempt would end up in its
+ * stash. Akka stops unstashing at each of them, so a write stashed after them would wait forever.
  */
 public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeeper.Command<E>> {
 
-  /** Commands from the owner. */
   public sealed interface Command<E> {}
 
   /** Stores the events atomically. */
   public record Persist<E>(List<E> events) implements Command<E> {}
 
   /** Sets the lease and epoch under which events are written; must precede the first event. */
-  record Own<E>(LeaderEpoch leaderEpoch) implements Command<E> {}
+  record SetEpoch<E>(LeaderEpoch leaderEpoch) implements Command<E> {}
 
   /** Stops after the pending write, if any. */
   public record Stop<E>() implements Command<E> {}
@@ -67,9 +62,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   /** A callback to run in this actor, sent by a {@link Writer} or by the backoff timer. */
   private record Resumed<E>(Runnable next) implements Command<E> {}
 
-  /** Replies to the owner. */
+  /** A reply to the parent actor. */
   public sealed interface Reply<S> {
-    /** Whether a read or a write has failed. */
     default boolean isFailure() {
       return this instanceof PersistFailed || this instanceof Unreadable;
     }
@@ -95,8 +89,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(5);
 
   /**
-   * Makes a failed writer wait until the keeper stops it; the restart delay never elapses. Without
-   * this strategy, Akka would log a stack trace for each failed actor; see {@link StoreErrorLog}.
+   * Keeps a failed child suspended until this actor replaces it, which happens before the restart
+   * delay ends. With the default strategy, Akka would log a stack trace for each failed actor.
    */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
       SupervisorStrategy.restartWithBackoff(BACKOFF.max(), BACKOFF.max(), 0)
@@ -108,7 +102,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private final S emptyState;
   private final BiFunction<S, E, S> apply;
   private final SnapshotSchedule<E, S> snapshots;
-  private final Consumer<Reply<S>> owner;
+  private final Consumer<Reply<S>> parent;
   private LeaderEpoch leaderEpoch; // null until it is set
   private ActorRef<WriteEvents<E>> writer; // null during a backoff
   private Phase phase;
@@ -130,48 +124,46 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       S emptyState,
       BiFunction<S, E, S> apply,
       SnapshotSchedule<E, S> snapshots,
-      Consumer<Reply<S>> owner) {
+      Consumer<Reply<S>> parent) {
     super(context);
     this.persistenceId = persistenceId;
     this.plugins = plugins;
     this.emptyState = emptyState;
     this.apply = apply;
     this.snapshots = snapshots;
-    this.owner = owner;
+    this.parent = parent;
     startWriter();
   }
 
-  /** Converts the keeper's replies to the owner's message type. */
+  /** Converts the replies to the parent actor's message type, and sends them to it. */
   public static <T, S> Consumer<Reply<S>> replies(
-      ActorContext<T> owner, Function<Reply<S>, ? extends T> wrap) {
-    ActorRef<T> self = owner.getSelf();
+      ActorContext<T> parent, Function<Reply<S>, ? extends T> wrap) {
+    ActorRef<T> self = parent.getSelf();
     return reply -> self.tell(wrap.apply(reply));
   }
 
-  /** A keeper with a snapshot every 200 events. */
   public static <E, S> Behavior<Command<E>> durable(
       String persistenceId,
       PersistencePlugins plugins,
       S emptyState,
       BiFunction<S, E, S> apply,
-      Consumer<Reply<S>> owner) {
+      Consumer<Reply<S>> parent) {
     return durable(
         persistenceId,
         plugins,
         emptyState,
         apply,
         SnapshotSchedule.every(EVENTS_PER_SNAPSHOT),
-        owner);
+        parent);
   }
 
-  /** A keeper that stores its events. */
   public static <E, S> Behavior<Command<E>> durable(
       String persistenceId,
       PersistencePlugins plugins,
       S emptyState,
       BiFunction<S, E, S> apply,
       SnapshotSchedule<E, S> snapshots,
-      Consumer<Reply<S>> owner) {
+      Consumer<Reply<S>> parent) {
     Object topic = FairScheduler.actorOwner(); // read here, while still in the parent actor
     return Behaviors.setup(
         context -> {
@@ -183,22 +175,22 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
               emptyState,
               apply,
               snapshots,
-              owner);
+              parent);
         });
   }
 
-  /** A keeper for ephemeral data, which replies in the same way but stores nothing. */
+  /** For ephemeral topics and channels: sends the same replies, but keeps the state in memory. */
   public static <E, S> Behavior<Command<E>> ephemeral(
-      S emptyState, BiFunction<S, E, S> apply, Consumer<Reply<S>> owner) {
-    owner.accept(new Recovered<>(emptyState));
-    return remembering(emptyState, apply, owner);
+      S emptyState, BiFunction<S, E, S> apply, Consumer<Reply<S>> parent) {
+    parent.accept(new Recovered<>(emptyState));
+    return remembering(emptyState, apply, parent);
   }
 
   private static <E, S> Behavior<Command<E>> remembering(
-      S state, BiFunction<S, E, S> apply, Consumer<Reply<S>> owner) {
+      S state, BiFunction<S, E, S> apply, Consumer<Reply<S>> parent) {
     return Behaviors.receiveMessage(
         command -> {
-          if (command instanceof Own) {
+          if (command instanceof SetEpoch) {
             return Behaviors.same();
           }
           if (!(command instanceof Persist<E> persist)) {
@@ -208,8 +200,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
           for (E event : persist.events()) {
             changed = apply.apply(changed, event);
           }
-          owner.accept(new Persisted<>(changed));
-          return remembering(changed, apply, owner);
+          parent.accept(new Persisted<>(changed));
+          return remembering(changed, apply, parent);
         });
   }
 
@@ -219,8 +211,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       waiting = persist;
     } else if (command instanceof Resumed<E> resumed) {
       resumed.next().run();
-    } else if (command instanceof Own<E> own) {
-      leaderEpoch = own.leaderEpoch();
+    } else if (command instanceof SetEpoch<E> set) {
+      leaderEpoch = set.leaderEpoch();
     } else if (command instanceof Stop) {
       isStopping = true;
     } else {
@@ -249,7 +241,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     getContext().watchWith(started, from(started, () -> failed("the writer has stopped")));
   }
 
-  /** Wraps a writer's report in a command that does nothing if that writer has been replaced. */
+  /** Wraps a child's callback in a command that does nothing if that child has been replaced. */
   private Command<E> from(ActorRef<WriteEvents<E>> sender, Runnable report) {
     return new Resumed<>(
         () -> {
@@ -262,24 +254,24 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   private void recovered(S state) {
     phase = Phase.IDLE;
     recoveredNanos = NodeClock.monotonicNanos();
-    owner.accept(new Recovered<>(state));
+    parent.accept(new Recovered<>(state));
   }
 
   private void persisted(S state) {
     phase = Phase.IDLE;
-    owner.accept(new Persisted<>(state));
+    parent.accept(new Persisted<>(state));
   }
 
   private void failed(String reason) {
     if (phase == Phase.RECOVERING) {
       StoreErrorLog.report(persistenceId.id(), "cannot be read: " + reason);
-      owner.accept(new Unreadable<>(reason));
+      parent.accept(new Unreadable<>(reason));
     } else if (NodeClock.monotonicNanos() - recoveredNanos > BACKOFF_RESET.toNanos()) {
       retries = 0;
     }
     if (phase == Phase.WRITING) {
       StoreErrorLog.report(persistenceId.id(), "could not be written");
-      owner.accept(new PersistFailed<>());
+      parent.accept(new PersistFailed<>());
     }
     getContext().stop(writer);
     writer = null;
@@ -291,7 +283,10 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   /** The only command of a {@link Writer}; {@code leaderEpoch} is null if none was set. */
   private record WriteEvents<E>(List<E> events, LeaderEpoch leaderEpoch) {}
 
-  /** Recovers once and writes until the first failure. Reads only final fields of its keeper. */
+  /**
+   * Recovers once, and then writes until the first failure. It is a separate actor, so it may read
+   * only the final fields of the outer class.
+   */
   private final class Writer extends EventSourcedBehavior<WriteEvents<E>, Object, S> {
     private final ActorContext<WriteEvents<E>> context;
     private final FencedEvents<E, S> events = new FencedEvents<>(this::applied);
@@ -348,7 +343,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     @Override
     public SignalHandler<S> signalHandler() {
       return newSignalHandlerBuilder()
-          .onSignal(PreRestart.instance(), state -> report(() -> failed("the store has failed")))
+          .onSignal(
+              PreRestart.instance(), state -> report(() -> failed("the store reported an error")))
           .onSignal(
               RecoveryFailed.class,
               (state, signal) -> report(() -> failed(signal.getFailure().getMessage())))
@@ -361,11 +357,11 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     @Override
     public CommandHandler<WriteEvents<E>, Object, S> commandHandler() {
       return (state, write) -> {
-        // Subject this actor to the topic's fair share of time only now, after recovery. Akka
-        // limits concurrent recoveries per node, so delaying one would block other topics.
+        // Count this actor's CPU time toward its topic's share only after recovery. Akka limits the
+        // concurrent recoveries per node, so throttling one would block other topics.
         FairScheduler.chargeActorTo(topic);
         if (write.leaderEpoch() != null) {
-          events.ownedBy(write.leaderEpoch());
+          events.stampWith(write.leaderEpoch());
         }
         return Effect()
             .persist(events.toWrite(write.events()))
@@ -399,7 +395,7 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       entryCount = 0;
     }
 
-    /** Handles a failed snapshot. This is not critical, because the events are not deleted. */
+    /** Logs a failed snapshot. No data is lost, because the events are not deleted. */
     private void snapshotFailed(SnapshotFailed signal) {
       attemptSequenceNr = signal.metadata().sequenceNr();
       entryCount = 0;
@@ -413,13 +409,12 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
   }
 
   /**
-   * The owner's side of an {@link EventKeeper}: the stored state and a queue of events to be
+   * The parent actor's side of an {@link EventKeeper}: the stored state and a queue of events to be
    * written.
    *
-   * <p>In a shared store, a write that was reported as failed may still reach the store after the
-   * keeper has recovered. The next write is therefore a no-op that occupies the failed write's
-   * sequence number. Owners that use {@link #outlivingLease} skip the no-op and check {@link
-   * #isInDoubt}.
+   * <p>In a shared store, a write that was reported as failed may still be stored later. To prevent
+   * that, the next write is a no-op that takes the failed write's sequence number. Actors that use
+   * {@link #outlivingLease} skip the no-op and check {@link #isInDoubt}.
    */
   public static final class KeptState<E, S> {
     private final ActorRef<EventKeeper.Command<E>> keeper;
@@ -437,12 +432,9 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     private record Write<E>(List<E> events, Runnable onPersisted, Runnable onFailed) {}
 
     /**
-     * Creates the state for an owner that must stop when it loses its lease. If the lease is lost,
-     * a write or reply throws {@link LeadershipLostException}, and the owner restarts from the
-     * store.
-     *
-     * @param leaderEpoch a stored event is accepted only while this is valid, because otherwise
-     *     another node may have written in the meantime
+     * Creates the state for an actor that must stop when its node loses leadership, because another
+     * node may take over the writes. After such a loss, starting a write or handling the keeper's
+     * reply throws {@link LeadershipLostException}.
      */
     public KeptState(ActorRef<EventKeeper.Command<E>> keeper, LeaderEpoch leaderEpoch) {
       this(keeper, leaderEpoch, false);
@@ -453,12 +445,12 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       this.keeper = keeper;
       this.leaderEpoch = leaderEpoch;
       this.mayOutliveLease = mayOutliveLease;
-      keeper.tell(new EventKeeper.Own<>(leaderEpoch));
+      keeper.tell(new EventKeeper.SetEpoch<>(leaderEpoch));
     }
 
     /**
-     * Creates the state for an owning actor that keeps running even if its node's lease may have
-     * expired. Writes that complete during that time are reported as failed, and may be retried.
+     * Creates the state for an actor that keeps running even if its node's lease may have expired.
+     * Writes that complete during that time are reported as failed, and may be retried.
      */
     public static <E, S> KeptState<E, S> outlivingLease(
         ActorRef<EventKeeper.Command<E>> keeper, LeaderEpoch leaderEpoch) {
@@ -475,25 +467,16 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       return writes.stream().flatMap(write -> write.events().stream());
     }
 
-    /** Whether events are being written or are queued. */
     public boolean isWriting() {
       return !writes.isEmpty();
     }
 
-    /**
-     * Whether a failed write may still change the stored state, because no later write has
-     * completed.
-     */
+    /** Whether the last write has failed, but may still reach the store and change the state. */
     public boolean isInDoubt() {
       return isInDoubt;
     }
 
-    /**
-     * Adds events to the queue.
-     *
-     * @param onPersisted runs when they have been stored
-     * @param onFailed runs when the write has failed and its outcome is unknown
-     */
+    /** Queues a write. If {@code onFailed} runs, it is unknown whether the events are stored. */
     public void persist(List<E> events, Runnable onPersisted, Runnable onFailed) {
       writes.add(new Write<>(events, onPersisted, onFailed));
       if (writes.size() == 1) {
@@ -502,8 +485,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
     }
 
     /**
-     * Writes a no-op as a fence. If it succeeds, no former leader or earlier write can change the
-     * state anymore, and no newer leader had started when this was called.
+     * Writes a no-op as a fence. Success proves that no newer leader had started before this call.
+     * It also ensures that neither a former leader nor an earlier write can still change the state.
      */
     public void fence(Runnable onPersisted, Runnable onFailed) {
       persist(barrier.events(), onPersisted, onFailed);

@@ -77,7 +77,7 @@ class OldEventDeletion extends AbstractPersistentActor {
 
   @Override
   public void onRecoveryFailure(Throwable cause, Option<Object> event) {
-    // Akka stops this actor. The writer reports failures of the store.
+    // Do not log: EventKeeper reports store failures. Akka stops this actor.
   }
 
   private void stop() {

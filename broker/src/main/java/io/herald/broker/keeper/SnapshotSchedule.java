@@ -13,7 +13,7 @@ import java.util.function.ToLongFunction;
  */
 public record SnapshotSchedule<E, S>(
     int eventsMin, ToLongFunction<E> eventEntries, ToLongFunction<S> stateEntries) {
-  /** The cost of storing an event that has no entries. */
+  /** The fixed cost of storing any event, in the unit of {@code eventEntries}. */
   private static final int EVENT_OVERHEAD_ENTRIES = 64;
 
   /** A snapshot after a fixed number of events. */

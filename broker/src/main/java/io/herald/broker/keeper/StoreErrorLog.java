@@ -21,7 +21,10 @@ public final class StoreErrorLog {
 
   StoreErrorLog() {}
 
-  /** Reports a failure that will be retried; {@code what} continues the sentence after the ID. */
+  /**
+   * Reports a failure that will be retried. {@code what} follows the persistence ID in the log
+   * line.
+   */
   public static void report(String persistenceId, String what) {
     OF_THIS_NODE.failures.increment();
     String line = OF_THIS_NODE.line(persistenceId, what, NodeClock.monotonicNanos());

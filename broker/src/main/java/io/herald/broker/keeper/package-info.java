@@ -1,5 +1,5 @@
 /**
- * Durable state for plain actors. An {@link io.herald.broker.keeper.EventKeeper} stores the events
- * of a persistence ID while its owner makes the decisions and keeps working.
+ * Stores the state of non-persistent actors. A child actor writes the events, so the parent can
+ * keep handling messages meanwhile.
  */
 package io.herald.broker.keeper;

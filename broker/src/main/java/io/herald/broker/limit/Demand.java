@@ -8,13 +8,9 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 
-/** The messages and bytes that one publish counts against its topic's limit. Not thread-safe. */
+/** The messages and bytes that one publish counts against a rate limit. Not thread-safe. */
 public final class Demand {
-  /**
-   * The messages of a publish that belong to one publisher or header value.
-   *
-   * @param bytes the size of their bodies
-   */
+  /** The count and size of a publish's messages that have the same publisher or header value. */
   record Part(String group, long messages, long bytes) {
     private Part plus(Part other) {
       return new Part(group, messages + other.messages, bytes + other.bytes);
@@ -27,7 +23,7 @@ public final class Demand {
   private final Headers headers;
   private final Consumer<IntConsumer> sizes;
 
-  // Cached, because a publish that waits is checked many times.
+  // Cached, because a delayed publish is checked against the limit many times.
   private LimitBy splitBy;
   private List<Part> parts;
 
@@ -49,14 +45,13 @@ public final class Demand {
     this.sizes = sizes;
   }
 
-  /** The name under which the publish is listed and logged. */
   String publisher() {
     return publisherOf(publisher, headers);
   }
 
   /**
-   * The {@code herald-publisher} header of the first message, or else the client's name. Only one
-   * message is examined, because this runs for every append.
+   * The publisher's name: the {@code herald-publisher} header if set, or else the client's name.
+   * For speed, only the first message's headers are examined.
    */
   static String publisherOf(String client, Headers headers) {
     String named = headers.isEmpty() ? "" : Headers.valueIn(headers.of(0), Headers.PUBLISHER);
@@ -113,7 +108,7 @@ public final class Demand {
 
     private void add(int size) {
       String json = headers.of(index++);
-      if (!json.equals(lastJson)) { // neighbors usually have the same headers
+      if (!json.equals(lastJson)) { // consecutive messages usually have the same headers
         lastJson = json;
         String value = Headers.valueIn(json, header);
         lastGroup = value.isEmpty() ? unnamed : GroupTable.shortened(value);

@@ -5,32 +5,23 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 
 /**
- * Decides which publishers are below their fair share of a common rate limit. Each publish adds its
- * cost to its publisher's debt, and the limit's rate pays off all debts at equal speed (processor
- * sharing). The capacity that one publisher leaves unused thus goes to the others, but one
- * publisher's debt is never charged to another.
- *
- * <p>Costs and debts are measured in the milliseconds that the whole limit needs to cover them. The
- * total debt is bounded however many names publishers use, because the more publishers are in debt,
- * the less each may owe.
+ * Decides which publishers are below their fair share of a common rate limit (processor sharing).
+ * The <em>cost</em> of a publish is the time in milliseconds that it would take at the full rate.
+ * The cost is added to the publisher's <em>debt</em>. All debts shrink at the same speed as time
+ * passes, so the rate that one publisher leaves unused goes to the others. The allowed debt falls
+ * as more publishers are in debt, so clients gain nothing in total by using many publisher names.
  */
 final class FairShare {
-  /**
-   * A publish counts as oversized if its publisher would need longer than this to send that much at
-   * its fair share of the rate limit.
-   */
+  /** A publish is oversized if it takes longer than this at its publisher's share of the rate. */
   private static final double OVERSIZED_MILLIS = 10_000;
 
-  /** How many publishers may be in debt for an oversized publish at the same time. */
+  /** How many publishers at a time may be above their share because of an oversized publish. */
   private static final int OVERSIZED_MAX = 8;
 
-  /**
-   * How many newly seen publisher names get their own share of the rate limit at a time. Further
-   * new names are charged to one common account.
-   */
+  /** How many new publishers at a time get a separate account. The rest use a common account. */
   private static final int NEW_NAMES_MAX = 8;
 
-  /** The state of one publisher. Its times are virtual: values of {@link FairShare#repaid}. */
+  /** One publisher's use of the rate limit. Its timestamps use the virtual clock {@code repaid}. */
   static final class Account {
     private final FairShare owner;
     private final long number;
@@ -53,9 +44,7 @@ final class FairShare {
   private final NavigableSet<Account> debtors = new TreeSet<>(SMALLEST_DEBT_FIRST);
   private final Account common;
 
-  /**
-   * Virtual time: the total that a publisher would have repaid by now if it were always in debt.
-   */
+  /** The virtual clock. It runs slower than real time while several publishers share the rate. */
   private double repaid;
 
   private double speed = 1;
@@ -70,9 +59,7 @@ final class FairShare {
     common = new Account(this);
   }
 
-  /**
-   * Returns the given account if it belongs to this limit; otherwise, or if null, a new account.
-   */
+  /** Returns {@code known} if it belongs to this rate limit, and otherwise a new account. */
   Account open(Account known) {
     return known != null && known.owner == this ? known : new Account(this);
   }
@@ -82,7 +69,7 @@ final class FairShare {
     speed = part;
   }
 
-  /** Repays debts for the time that has passed. Call it before the other methods. */
+  /** Reduces all debts equally for the elapsed time. Call this before checking a publish. */
   void advance(long now) {
     double left = (now - updatedMillis) * speed;
     updatedMillis = now;
@@ -101,9 +88,9 @@ final class FairShare {
   }
 
   /**
-   * The estimated time until a publish is within its publisher's share; 0 = now.
+   * The estimated time until a publish is within its publisher's share of the rate; 0 = now.
    *
-   * @param own the publisher's account; null if there is no room to track the publisher
+   * @param own null if there is no memory to track this publisher separately
    */
   long millisUntil(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -113,9 +100,9 @@ final class FairShare {
   }
 
   /**
-   * Like {@link #millisUntil}, for a later part of a request that is published in parts. The part
-   * does not wait until the earlier parts' debt is repaid. However, that debt is added to its cost
-   * to decide whether the request is oversized.
+   * Like {@link #millisUntil}, for the second or a later part of a request that is published in
+   * parts. The debt from earlier parts does not delay this part, unless this part makes the whole
+   * request oversized.
    */
   long millisUntilRest(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -130,15 +117,15 @@ final class FairShare {
       if (oversized >= OVERSIZED_MAX) {
         return Long.MAX_VALUE;
       }
-      // While another oversized publish is being repaid, admit this one only if its publisher has
-      // been idle long enough to earn the cost in advance. Otherwise, all publishers could
-      // exceed the limit at once, each by a huge batch.
+      // Another publisher has just sent an oversized batch, so admit this one only if its publisher
+      // has been idle for as long as the batch takes at its share of the rate. Otherwise, all
+      // publishers could exceed the limit at once, each by a huge batch.
       unsaved = cost - (repaid - account.publishedAt);
     }
     return (long) Math.ceil(Math.max(0, Math.max(missing, unsaved)) / share(account));
   }
 
-  /** The milliseconds that the publisher needs to earn this cost at its fair share of the rate. */
+  /** How many milliseconds a publish of this size takes at its publisher's share of the rate. */
   long turnMillis(Account own, double cost) {
     return (long) (cost / share(own == null ? common : own));
   }
@@ -156,9 +143,9 @@ final class FairShare {
   }
 
   /**
-   * Caps a publisher's debt at one burst; called while the rate limit is not exhausted. Otherwise,
-   * debts would keep growing while one publisher uses up the message rate and another the byte
-   * rate.
+   * Forgets a publisher's usage beyond one burst; call it while the limit has tokens left.
+   * Otherwise, the recorded usage would grow forever if one publisher uses up the message rate and
+   * another the byte rate.
    */
   void forgive(Account own, boolean isNew, double cost) {
     Account account = payer(own, isNew, cost);
@@ -169,7 +156,7 @@ final class FairShare {
     }
   }
 
-  /** The average number of publishers in debt since the previous call, {@code millis} ago. */
+  /** The average number of publishers that competed for the rate in the last {@code millis}. */
   double takeDebtors(long millis) {
     double average = debtorMillis / millis;
     debtorMillis = 0;

@@ -6,11 +6,10 @@ import io.herald.cluster.membership.PublishUsage;
 import java.util.List;
 
 /**
- * The token buckets (messages and bytes) of a topic, a publisher or a header value. A publish is
- * allowed whenever they are not empty, and may overdraw them. A publish that is larger than the
- * burst is therefore admitted whole, and delays the next one. If several publishers (the members)
- * share the buckets, those below their {@link FairShare} may publish even when the buckets are
- * empty.
+ * The two token buckets (messages and bytes) that limit a topic, a publisher or a header value. A
+ * publish is allowed if neither bucket is empty. It may overdraw them, which delays the next
+ * publish. If several publishers share the buckets, a publisher that is below its {@link FairShare}
+ * may always publish.
  */
 final class Group {
   final String name;
@@ -19,13 +18,13 @@ final class Group {
 
   private final Rate limit;
   private FairShare members; // null until several publishers can share this limit
-  private FairShare.Account account; // its share of an enclosing group's limit, or null
+  private FairShare.Account account; // this publisher's usage of a shared limit, or null
   private double competitors = 1; // competing publishers, as last reported to other nodes
 
   private final RateLimit messages;
   private final RateLimit bytes;
   private Rate rate;
-  private List<PublishUsage> elsewhere = List.of(); // other nodes' usage; determines rate
+  private List<PublishUsage> elsewhere = List.of(); // as reported by the other nodes
 
   // Usage since the last call of takeUsage.
   private long usedMessages;
@@ -71,10 +70,10 @@ final class Group {
   }
 
   /**
-   * Like {@link #millisUntil}, for a publish of one of the members that share this limit.
+   * The time until a publisher that shares this rate limit with others may publish; 0 = now.
    *
-   * @param member null if there is no room to track it
-   * @param isRest whether it is a later part of a request
+   * @param member the publisher; null if there is no memory to track it
+   * @param isRest whether an earlier part of the same request has already been published
    */
   long millisUntilAllowed(Group member, Part part, boolean isRest, long now) {
     if (members == null) {
@@ -91,8 +90,8 @@ final class Group {
   }
 
   /**
-   * The milliseconds that a publisher needs to earn the tokens for a publish at its fair share of
-   * the rate; 0 unless the token buckets are empty.
+   * How long a publisher needs to earn the tokens for a publish at its fair share of the rate; 0 if
+   * the buckets are not empty.
    */
   long turnMillis(Group member, Part part, long now) {
     return members == null || millisUntil(0, now) == 0
@@ -126,7 +125,7 @@ final class Group {
     wasLimited = true;
   }
 
-  /** Returns and resets the usage since the previous call, {@code millis} ago. */
+  /** Returns and resets the usage counters. {@code millis} is the time since the previous call. */
   PublishUsage takeUsage(String topic, long millis, long now) {
     if (members != null) {
       members.advance(now);

@@ -7,10 +7,10 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * The publishers or header values of one topic. Clients choose these names, so the table is
- * bounded. A name is new at first, and established once it is used again a second later. When the
- * table is full, a new name replaces another new one, or one that has been idle for a minute. A
- * flood of names therefore cannot displace those in use.
+ * The rate limit state of one topic, per publisher name or header value. Clients choose these
+ * names, so the table is bounded. When it is full, a new name may evict only an entry that has been
+ * idle for a minute, or that was never used after its first second. A flood of new names therefore
+ * cannot evict active entries.
  */
 final class GroupTable {
   static final int GROUPS_MAX = 10_000;
@@ -21,7 +21,7 @@ final class GroupTable {
   private static final long REPLACEABLE_MILLIS = 60_000;
   private static final long FORGOTTEN_MILLIS = 600_000;
 
-  /** The same length limit as for client IDs. At worst, truncating a name merges two groups. */
+  /** Longer names are truncated, as client IDs are. At worst, two names then share one limit. */
   private static final int NAME_CHARS_MAX = 128;
 
   /** The heap that a group and its map entry use, without the characters of its name. */
@@ -45,7 +45,7 @@ final class GroupTable {
     return group == null || now - group.createdMillis < NEW_MILLIS;
   }
 
-  /** Finds or adds a group; null if there is no room for it. */
+  /** Finds or adds the token buckets for a name; null if the table has no room for it. */
   Group use(String name, long now) {
     Group group = established.get(name);
     if (group == null) {
@@ -88,7 +88,6 @@ final class GroupTable {
         || removeFirst(fresh, now - FORGOTTEN_MILLIS)) {}
   }
 
-  /** Removes all groups, which releases their memory. */
   void clear() {
     while (removeFirst(established, Long.MAX_VALUE) || removeFirst(fresh, Long.MAX_VALUE)) {}
   }

@@ -11,7 +11,7 @@ public final class PublishLimitException extends RuntimeException {
     this.retryAfterSeconds = rejection.retryAfterSeconds();
   }
 
-  /** When a retry may succeed; at least 1. */
+  /** The seconds to wait before a retry; at least 1. */
   public long retryAfterSeconds() {
     return retryAfterSeconds;
   }

@@ -3,9 +3,9 @@ package io.herald.broker.limit;
 import static java.util.stream.Collectors.groupingBy;
 
 import io.herald.broker.limit.Demand.Part;
-import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.ByteSize;
 import io.herald.config.LimitBy;
 import io.herald.config.TopicSettings;
@@ -15,28 +15,23 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Decides whether a publish is within its topic's limit. A publish is atomic: it is allowed only if
- * all its groups are within the limit, and otherwise consumes no tokens.
+ * Decides whether a publish is within its topic's rate limit. If its messages count against several
+ * token buckets, such as one per header value, it takes tokens from all of them or from none.
  *
- * <p>Each new publisher name or header value starts with a full burst, so a client could evade the
- * limit by changing names. New names therefore also draw on one common group, which refills at the
- * rate of the limit but has room for the bursts of many names. A client that cycles through names
- * empties that group, which affects only other new names.
+ * <p>Each new publisher name or header value starts with a full bucket, so a client could evade the
+ * limit by changing names. New names therefore also draw on one common, larger bucket. A client
+ * that cycles through names empties it, which affects only other new names.
  */
 final class PublishLimiter {
   static final long BURST_MILLIS = 1_000;
 
-  /** The size of the token bucket that all newly seen names share, in milliseconds of the rate. */
+  /** The capacity of the token bucket that new publishers share, as time at the maximum rate. */
   static final long NEW_NAMES_BURST_MILLIS = 100 * BURST_MILLIS;
 
-  /**
-   * The most that one publish is charged to the token bucket shared by all new names, as long as
-   * that bucket is more than half full.
-   */
+  /** The most that one publish takes from the new publishers' bucket while it is over half full. */
   private static final double NEW_NAME_MILLIS_MAX = 10.0 * BURST_MILLIS;
 
-  /** How long a usage report from another node stays valid if no newer one arrives. */
-  static final long USAGE_VALID_MILLIS = 3_000;
+  static final long USAGE_VALID_MILLIS = Timeouts.USAGE_VALID.toMillis();
 
   /** A topic's limit, and what happens above it. */
   record Rule(int messages, long bytes, LimitBy by, WhenLimited whenLimited) {
@@ -67,7 +62,7 @@ final class PublishLimiter {
   private final Group wholeTopic;
   private final Group newNames;
 
-  private Map<String, List<PublishUsage>> elsewhere = Map.of(); // by group
+  private Map<String, List<PublishUsage>> elsewhere = Map.of(); // by publisher or header value
   private long elsewhereMillis;
   private long usageMillis;
 
@@ -85,9 +80,9 @@ final class PublishLimiter {
   }
 
   /**
-   * Counts the publish and returns 0 if it is allowed; otherwise, returns the milliseconds to wait.
-   * If a request is published in parts, a later part is not delayed by the tokens that the earlier
-   * parts used, unless it can go to the overflow partition.
+   * Takes tokens and returns 0 if the publish is allowed, or else returns the milliseconds to wait.
+   * A request may be published in several parts. Its later parts do not wait for the tokens that
+   * its earlier parts used, except with {@code when-limited=overflow}.
    */
   long tryUse(Demand demand, Waiting waiting, long now) {
     boolean isRest =
@@ -113,8 +108,8 @@ final class PublishLimiter {
   }
 
   /**
-   * The milliseconds that the publisher needs to earn the tokens for a publish at its fair share of
-   * the rate; 0 unless the limit is exhausted.
+   * The milliseconds that a publisher needs to earn the tokens for this publish at its fair share
+   * of the rate limit; 0 while the bucket has tokens.
    */
   long turnMillis(Demand demand, long now) {
     long millis = 0;
@@ -128,12 +123,12 @@ final class PublishLimiter {
   }
 
   /**
-   * One part of a publish, and the limits that it counts against.
+   * One part of a publish, and the token buckets that it counts against.
    *
-   * @param group null if there is no room to track it
-   * @param member the publisher within the group; null if there is no room to track it, or if each
-   *     publisher has its own limit
-   * @param isNew whether the part also counts against the limit of all new names
+   * @param group the buckets of the topic, publisher or header value; null if memory is short
+   * @param member the publisher's share of {@code group}; null if the limit is per publisher or
+   *     memory is short
+   * @param isNew whether the part also counts against the bucket shared by all newly seen names
    */
   private record Claim(Part part, Group group, Group member, boolean isNew) {}
 
@@ -160,10 +155,12 @@ final class PublishLimiter {
       return forNewNames;
     }
     group.shareWith(elsewhere.getOrDefault(group.name, List.of()));
-    long wait =
-        isShared()
-            ? group.millisUntilAllowed(claim.member(), claim.part(), isRest, now)
-            : isRest ? 0 : group.millisUntil(0, now);
+    long wait = 0;
+    if (isShared()) {
+      wait = group.millisUntilAllowed(claim.member(), claim.part(), isRest, now);
+    } else if (!isRest) {
+      wait = group.millisUntil(0, now);
+    }
     if (wait > 0) {
       group.limited();
     }
@@ -179,8 +176,8 @@ final class PublishLimiter {
       group.use(part.messages(), part.bytes());
     }
     if (claim.isNew()) {
-      // Cap the charge to the bucket that all new names share, so that one huge publish cannot
-      // empty it for the others.
+      // Also charge the token bucket that all new publishers and header values share.
+      // Cap the charge, so that one huge publish cannot empty that bucket.
       boolean isCapped = group != null && newNames.millisUntil(0.5, now) == 0;
       double millis = limit.millisFor((double) part.messages(), (double) part.bytes());
       double scale = isCapped ? Math.min(1, NEW_NAME_MILLIS_MAX / millis) : 1;
@@ -190,7 +187,7 @@ final class PublishLimiter {
     }
   }
 
-  /** What each group has used since the previous call. Omits groups that have used nothing. */
+  /** The usage of each token bucket since the previous call, omitting unused buckets. */
   List<PublishUsage> takeUsage(String topic, long now) {
     long millis = Math.max(1, now - usageMillis);
     usageMillis = now;
@@ -200,7 +197,7 @@ final class PublishLimiter {
         .toList();
   }
 
-  /** The reported usage as a fraction of the limit, plus 1 if the group has hit the limit. */
+  /** Ranks a usage report: its fraction of the rate limit, plus 1 if it has hit the limit. */
   double weight(PublishUsage usage) {
     return limit.millisFor(usage.messagesPerSecond(), usage.bytesPerSecond()) / 1000
         + (usage.isLimited() ? 1 : 0);

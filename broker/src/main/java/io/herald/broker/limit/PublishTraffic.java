@@ -19,19 +19,18 @@ import java.util.function.Predicate;
 
 /** The {@link TopicTraffic} of every topic that this node's clients use. Thread-safe. */
 public final class PublishTraffic implements PublishUsage.Exchange {
-  /** The maximum number of usage reports in a heartbeat, which limits it to about 100 KB. */
+  /** The maximum number of usage reports in one heartbeat, which limits them to about 100 KB. */
   static final int USAGES_MAX = 200;
 
   /** Usage is measured over at least this time: two intervals between heartbeats. */
   private static final long USAGE_MILLIS = 900;
 
-  /** Other nodes are not told about groups that use less than this part of their limit. */
+  /** Usage below this fraction of a rate limit is not reported to other nodes. */
   private static final double WEIGHT_MIN = 0.01;
 
   /**
-   * How long a topic's limit and counters are retained after this node drops its route to the
-   * topic. They must expire, because a node without a route does not learn that the topic was
-   * deleted.
+   * How long a topic's rate limit and counters are kept after this node has stopped using the
+   * topic. They must expire, because the node would no longer learn that the topic was deleted.
    */
   static final long RELEASED_MILLIS = 3_600_000;
 
@@ -54,7 +53,6 @@ public final class PublishTraffic implements PublishUsage.Exchange {
     this(HeapBudget.PUBLISHERS, () -> Math.floorDiv(NodeClock.monotonicNanos(), 1_000_000L));
   }
 
-  /** Creates an instance with a custom budget and monotonic clock. */
   public PublishTraffic(HeapBudget budget, LongSupplier millis) {
     this.budget = budget;
     this.millis = millis;
@@ -75,7 +73,7 @@ public final class PublishTraffic implements PublishUsage.Exchange {
     var unused = topic.hasLimit() ? limited.add(topic) : limited.remove(topic);
   }
 
-  /** Notes that this node has dropped its route to a topic. The last known limit still applies. */
+  /** Notes that this node has stopped using a topic. The last known limit still applies. */
   public synchronized void released(TopicName name) {
     if (topics.containsKey(name)) {
       releasedMillis.put(name, millis.getAsLong());
@@ -117,7 +115,7 @@ public final class PublishTraffic implements PublishUsage.Exchange {
     if (since != null
         && (topic.hasCounts()
             ? millis.getAsLong() - since >= RELEASED_MILLIS
-            : topic.loudest().isEmpty())) {
+            : topic.busiest().isEmpty())) {
       closed(topic.name());
     }
   }

@@ -1,6 +1,6 @@
 package io.herald.broker.limit;
 
-import io.herald.broker.limit.LoudestPublishers.Loud;
+import io.herald.broker.limit.BusiestPublishers.PublisherRate;
 import io.herald.broker.limit.PublishLimiter.Rule;
 import io.herald.broker.limit.Verdict.Kind;
 import io.herald.cluster.membership.PublishUsage;
@@ -30,24 +30,7 @@ public final class TopicTraffic {
 
   private static final LogLimit LOG_LIMIT = new LogLimit(10, LOG_INTERVAL);
 
-  /** What the caller can do with a publish that has to wait. */
-  public enum Waiting {
-    /** The caller can delay the publish. */
-    POSSIBLE,
-    /** The caller is already delaying the publish, so it has been counted as delayed. */
-    BEGUN,
-    /** The caller cannot delay the publish, and must reject it. */
-    IMPOSSIBLE,
-    /** The caller must reject the publish, although an earlier part of the request is stored. */
-    TOO_LATE,
-    /**
-     * The caller can neither delay nor reject the publish, because it belongs to a request whose
-     * largest part has already been stored.
-     */
-    ADMITTED
-  }
-
-  /** The messages above the limit since this node started, by what happened to them. */
+  /** Counts the messages that have exceeded the rate limit since this node started, by outcome. */
   public record Counts(long delayedCount, long rejectedCount, long overflowedCount) {
     public Counts plus(Counts other) {
       return new Counts(
@@ -60,7 +43,7 @@ public final class TopicTraffic {
   private final TopicName name;
   private final HeapBudget budget;
   private final LongSupplier millis;
-  private final LoudestPublishers loudest;
+  private final BusiestPublishers busiest;
   private volatile PublishLimiter limiter; // null without a limit
   private boolean isClosed;
   private long delayed;
@@ -72,7 +55,7 @@ public final class TopicTraffic {
     this.name = name;
     this.budget = budget;
     this.millis = millis;
-    this.loudest = new LoudestPublishers(budget);
+    this.busiest = new BusiestPublishers(budget);
   }
 
   public TopicName name() {
@@ -96,18 +79,14 @@ public final class TopicTraffic {
     }
   }
 
-  /**
-   * Applies the limit to a publish.
-   *
-   * @param address the client's address
-   */
+  /** Applies the rate limit to a publish from the client at {@code address}. */
   public synchronized Verdict admit(Demand demand, String address, Waiting waiting) {
     long now = millis.getAsLong();
     long wait = limiter == null ? 0 : limiter.tryUse(demand, waiting, now);
     if (wait == 0) {
       return Verdict.ADMIT;
     }
-    loudest.limited(demand.publisher(), address, now);
+    busiest.limited(demand.publisher(), address, now);
     log(demand.publisher(), now);
     Kind kind =
         switch (limiter.rule().whenLimited()) {
@@ -118,7 +97,7 @@ public final class TopicTraffic {
         };
     if (kind == Kind.REJECT) {
       rejected += demand.messages();
-      loudest.add(demand.publisher(), address, demand.messages(), demand.bytes(), now);
+      busiest.add(demand.publisher(), address, demand.messages(), demand.bytes(), now);
       return new Verdict(kind, wait, reason(wait));
     }
     overflowed += kind == Kind.OVERFLOW ? demand.messages() : 0;
@@ -127,9 +106,9 @@ public final class TopicTraffic {
   }
 
   /**
-   * The milliseconds that the publisher needs to earn the tokens for a publish at its fair share of
-   * the rate; 0 unless {@code when-limited} is {@code wait} and the limit is exhausted. Consumes no
-   * tokens.
+   * How many milliseconds the publisher needs to earn the tokens for this publish, at its share of
+   * the rate limit. Returns 0 if tokens are left, or if {@code when-limited} is not {@code wait}.
+   * Consumes no tokens.
    */
   public synchronized long turnMillis(Demand demand) {
     return limiter == null || limiter.rule().whenLimited() != WhenLimited.WAIT
@@ -176,7 +155,7 @@ public final class TopicTraffic {
     String publisher = Demand.publisherOf(client, headers);
     synchronized (this) {
       if (!isClosed) {
-        loudest.add(publisher, address, messages, bytes, millis.getAsLong());
+        busiest.add(publisher, address, messages, bytes, millis.getAsLong());
       }
     }
   }
@@ -185,17 +164,17 @@ public final class TopicTraffic {
     return new Counts(delayed, rejected, overflowed);
   }
 
-  /** Whether the topic has a limit, or has had one that was exceeded. */
+  /** Whether the topic has a rate limit now, or has exceeded an earlier limit. */
   synchronized boolean hasCounts() {
     return limiter != null || delayed + rejected + overflowed > 0;
   }
 
-  /** The loudest publishers, with the highest message rate first. */
-  public synchronized List<Loud> loudest() {
-    return loudest.list(millis.getAsLong());
+  /** The top publishers, with the highest message rate first. */
+  public synchronized List<PublisherRate> busiest() {
+    return busiest.list(millis.getAsLong());
   }
 
-  /** Reports each group's usage since the previous call, and that usage's fraction of the limit. */
+  /** Reports each token bucket's usage since the previous call, with a weight for ranking it. */
   synchronized void takeUsage(BiConsumer<PublishUsage, Double> to) {
     if (limiter != null) {
       for (PublishUsage usage : limiter.takeUsage(name.value(), millis.getAsLong())) {
@@ -212,7 +191,7 @@ public final class TopicTraffic {
 
   synchronized void sweep() {
     long now = millis.getAsLong();
-    loudest.sweep(now);
+    busiest.sweep(now);
     if (limiter != null) {
       limiter.sweep(now);
     }
@@ -222,6 +201,6 @@ public final class TopicTraffic {
   synchronized void close() {
     isClosed = true;
     configure(TopicSettings.DEFAULTS);
-    loudest.clear();
+    busiest.clear();
   }
 }

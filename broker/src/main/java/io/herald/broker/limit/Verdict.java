@@ -10,11 +10,9 @@ public record Verdict(Kind kind, long waitMillis, String reason) {
   public static final Verdict ADMIT = new Verdict(Kind.ADMIT, 0, "");
 
   public enum Kind {
-    /** Store the publish. */
     ADMIT,
     /** Delay the publish, and check the limit again later. */
     WAIT,
-    /** Reject the publish. */
     REJECT,
     /** Store the publish in the low-priority overflow partition. */
     OVERFLOW

@@ -30,9 +30,7 @@ public final class EventLoopExecutor extends ExecutorServiceConfigurator {
     return () -> executor;
   }
 
-  /**
-   * Wraps the loop in an ExecutorService that Akka cannot shut down; only {@link EventLoops} can.
-   */
+  /** Wraps the event loop in an ExecutorService that ignores Akka's requests to shut down. */
   private static final class LoopService extends AbstractExecutorService {
     private final EventLoop loop;
 

@@ -33,10 +33,7 @@ import java.util.function.Function;
 public final class EventLoops {
   private static final AtomicInteger IDS = new AtomicInteger();
 
-  /**
-   * The loops by name. Akka instantiates executors from configuration, so they must look up their
-   * loop here.
-   */
+  /** A static registry, because Akka creates executors from configuration, which has only names. */
   private static final Map<String, EventLoop> BY_NAME = new ConcurrentHashMap<>();
 
   private static final Duration CATCH_UP_LIMIT = Duration.ofSeconds(1);
@@ -49,7 +46,7 @@ public final class EventLoops {
 
   /**
    * The listening sockets, which Netty would leave open when the loops stop. The group uses a
-   * separate executor, so that its close future still completes when a node is stopped twice.
+   * global executor, so that a repeated shutdown still completes after the loops have stopped.
    */
   private final ChannelGroup servers;
 
@@ -76,7 +73,7 @@ public final class EventLoops {
     LoopWatchdog.watch(group);
   }
 
-  /** Uses running loops; {@code bootstraps} supplies a server on them for an address. */
+  /** Wraps loops that are already running; {@code bootstraps} creates servers on them. */
   public EventLoops(
       EventLoopGroup group, SocketApi api, Function<SocketAddress, ServerBootstrap> bootstraps) {
     this.group = group;
@@ -86,11 +83,7 @@ public final class EventLoops {
     servers = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
   }
 
-  /**
-   * Starts the loops of a node.
-   *
-   * @throws IllegalStateException if the socket API is not available on this machine
-   */
+  /** Starts a node's loops; throws IllegalStateException if the socket API is not available. */
   public static EventLoops of(BrokerSettings settings) {
     return new EventLoops(settings.loops(), settings.transport(), settings.busyPoll());
   }

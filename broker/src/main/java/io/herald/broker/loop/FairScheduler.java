@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Divides one thread's time among the owners of its tasks, such as topics (start-time fair
- * queuing). Tasks run in their order of arrival while their owner has credit. After that, they wait
- * in the owner's queue, and the owner that has used the least gets the next turn. Between two
+ * queuing). Tasks run in arrival order until their owner has used up its share. After that, they
+ * wait in the owner's queue, and the owner that has used the least gets the next turn. Between two
  * turns, other tasks may run for as long as the turn took. The thread never idles while tasks wait.
  *
  * <p>A task cannot be interrupted, so long work must split itself into several tasks. All methods
@@ -31,23 +31,17 @@ import org.slf4j.LoggerFactory;
 public final class FairScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(FairScheduler.class);
 
-  /**
-   * How much run time a previously idle topic may use before its tasks are queued. This lets
-   * ordinary bursts run in arrival order.
-   */
+  /** A previously idle topic may use this much run time before its tasks are queued. */
   private static final long BURST = TimeUnit.MILLISECONDS.toNanos(50);
 
   /** How long one topic's queued tasks may run before the next topic gets its turn. */
   static final long TURN = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** The maximum charge per task; anything longer is assumed to be a process pause. */
+  /** The most time charged for one task. A longer run time is assumed to be a process pause. */
   private static final long CHARGE_MAX = TimeUnit.MILLISECONDS.toNanos(100);
 
-  /**
-   * Once tasks that run directly have had this much more run time than the queued tasks, the queued
-   * tasks run immediately, without waiting for their next scheduled turn.
-   */
-  private static final long OWED_MAX = TimeUnit.MILLISECONDS.toNanos(20);
+  /** How much more run time the tasks that bypass the queue may get than the queued ones. */
+  private static final long UNQUEUED_LEAD_MAX = TimeUnit.MILLISECONDS.toNanos(20);
 
   private static final FastThreadLocal<FairScheduler> OF_LOOP = new FastThreadLocal<>();
 
@@ -55,7 +49,7 @@ public final class FairScheduler {
     final Object owner;
     final Queue<Runnable> waiting = new ArrayDeque<>(0);
     long used; // run time charged so far, in virtual time
-    long rank; // the value of used when it joined the backlog
+    long rank; // the value of "used" when this account was added to the backlog
     boolean isBacklogged;
 
     Account(Object owner) {
@@ -66,30 +60,28 @@ public final class FairScheduler {
   private final Executor later;
   private final LongSupplier nanoTime;
 
-  // Weak references, so that an account is collected along with its last actor or task.
+  // Weak references, so that a topic's entry is collected along with its last actor or task.
   private final Map<Runnable, Account> byActor = new WeakHashMap<>();
   private final Map<Object, WeakReference<Account>> byOwner = new WeakHashMap<>();
 
   private final Queue<Account> backlog =
       new PriorityQueue<>(Comparator.comparingLong(account -> account.rank));
 
-  /** Virtual time: an account has credit while it has used less than this. */
+  /**
+   * A topic's tasks are queued once its total run time reaches this limit, which rises over time.
+   */
   private long allowed = BURST;
 
   private Runnable running;
-  private Account charged; // for the running task; null = none
+  private Account charged; // pays for the running task's time; null = none
   private long endedAt;
   private long nextTurnAt;
-  private long owed; // how much more run time direct tasks have had than queued ones
+  private long unqueuedLead; // run time of unqueued tasks minus that of queued ones
 
   private boolean isTurnPlanned;
   private boolean haveOthersRun;
 
-  /**
-   * Creates a scheduler.
-   *
-   * @param later runs a task on the same thread, after the work that has arrived in the meantime
-   */
+  /** {@code later} runs a task on the same thread, after the work that has arrived meanwhile. */
   public FairScheduler(Executor later, LongSupplier nanoTime) {
     this.later = later;
     this.nanoTime = nanoTime;
@@ -112,7 +104,8 @@ public final class FairScheduler {
   }
 
   /**
-   * Charges the running actor's time to an owner from now on. Does nothing outside an event loop.
+   * Counts the running actor's time toward the share of an owner, such as a topic, from now on.
+   * Does nothing outside an event loop.
    *
    * @param owner compared with {@code equals}, and must not refer to the actor; null = no change
    */
@@ -125,15 +118,15 @@ public final class FairScheduler {
     }
   }
 
-  /** The owner of the running actor; null if it has none. */
+  /** The topic or other owner whose time share the running actor uses; null if there is none. */
   public static Object actorOwner() {
     FairScheduler loop = OF_LOOP.getIfExists();
     return loop == null || loop.charged == null ? null : loop.charged.owner;
   }
 
   /**
-   * A thread-safe executor whose tasks are scheduled for, and charged to, the running actor's
-   * owner. If there is no owner, it runs tasks directly.
+   * A thread-safe executor whose tasks use the same share of the event loop's time as the running
+   * actor. If that actor has no share, it runs tasks directly.
    */
   public static Executor ownersExecutor() {
     FairScheduler loop = OF_LOOP.getIfExists();
@@ -141,7 +134,7 @@ public final class FairScheduler {
     return owner == null ? Runnable::run : task -> loop.later.execute(() -> loop.run(owner, task));
   }
 
-  /** Runs a task now, or in a later turn of its owner. */
+  /** Runs a task now, or queues it if its owner, such as a topic, has used up its time share. */
   public void run(Object owner, Runnable task) {
     runOrQueue(account(owner), task);
   }
@@ -176,7 +169,7 @@ public final class FairScheduler {
   private void runOrQueue(Account account, Runnable task) {
     long now = nanoTime.getAsLong();
     if (backlog.isEmpty()) {
-      allowed += now - endedAt; // idle time restores all owners' credit
+      allowed += now - endedAt; // idle time raises every topic's run time limit
     }
     if (account == null || (!account.isBacklogged && account.used < allowed)) {
       haveOthersRun = true;
@@ -189,14 +182,14 @@ public final class FairScheduler {
   }
 
   /**
-   * Runs queued tasks immediately if directly run tasks have used too much more time. A saturated
-   * event loop rarely gets to its scheduled turns. Without this, a stream of new topics, whose
-   * tasks all run directly on their initial credit, would starve the queued tasks.
+   * Runs queued tasks now if other tasks have had much more time. Otherwise, on a saturated event
+   * loop, a stream of new topics, whose first tasks are never queued, would starve the queued
+   * tasks.
    */
   private void catchUp(long taskNanos) {
-    owed = backlog.isEmpty() ? 0 : Math.min(CHARGE_MAX, owed + taskNanos);
-    if (owed >= OWED_MAX && endedAt - nextTurnAt >= 0) {
-      while (owed > 0 && !backlog.isEmpty()) {
+    unqueuedLead = backlog.isEmpty() ? 0 : Math.min(CHARGE_MAX, unqueuedLead + taskNanos);
+    if (unqueuedLead >= UNQUEUED_LEAD_MAX && endedAt - nextTurnAt >= 0) {
+      while (unqueuedLead > 0 && !backlog.isEmpty()) {
         serveNext(endedAt);
       }
     }
@@ -238,7 +231,7 @@ public final class FairScheduler {
       execute(account, account.waiting.remove(), endedAt);
     }
     nextTurnAt = endedAt + Math.min(CHARGE_MAX, endedAt - began);
-    owed = Math.max(0, owed - (endedAt - began));
+    unqueuedLead = Math.max(0, unqueuedLead - (endedAt - began));
     account.isBacklogged = false;
     planTurn(account);
   }
@@ -248,10 +241,10 @@ public final class FairScheduler {
     charged = account;
     try {
       task.run();
-    } catch (VirtualMachineError | LinkageError fatal) { // Netty would only log it
+    } catch (VirtualMachineError | LinkageError fatal) { // Netty would only log this error
       Thread thread = Thread.currentThread();
       thread.getUncaughtExceptionHandler().uncaughtException(thread, fatal);
-    } catch (Throwable failure) { // the waiting tasks must still run
+    } catch (Throwable failure) { // keep going, because the other tasks must still run
       LOG.error("A task failed; please report this as a bug", failure);
     }
     endedAt = nanoTime.getAsLong();

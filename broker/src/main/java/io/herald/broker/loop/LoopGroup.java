@@ -41,10 +41,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
   /** How long tasks may run before sockets are polled again. Netty's default, 1 s, starves I/O. */
   private static final long TASK_MILLIS_MAX = 2;
 
-  /**
-   * Timeout for the self-test. Sending a byte over loopback takes a millisecond unless the machine
-   * is very busy.
-   */
+  /** Timeout for the startup check that sends one byte over loopback. */
   private static final Duration TRIAL_LIMIT = Duration.ofSeconds(10);
 
   private final SocketClasses sockets;
@@ -58,11 +55,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     this.sockets = sockets;
   }
 
-  /**
-   * Starts loops.
-   *
-   * @throws IllegalStateException if {@code wanted} does not work on this machine
-   */
+  /** Starts loops; throws IllegalStateException if {@code wanted} does not work on this machine. */
   static LoopGroup start(SocketApi wanted, int count, boolean busyPolls) {
     if (wanted != SocketApi.AUTO) {
       return tried(wanted, count, busyPolls);
@@ -75,10 +68,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
   }
 
-  /**
-   * Starts loops and tests them, because an API can be unavailable for many reasons in kernels,
-   * containers and sandboxes.
-   */
+  /** Starts loops and tests them, because kernels, containers and sandboxes can block io_uring. */
   @SuppressWarnings("FutureReturnValueIgnored") // the result of stopping failed loops is irrelevant
   private static LoopGroup tried(SocketApi api, int count, boolean busyPolls) {
     LoopGroup group = null;
@@ -173,14 +163,14 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
       if (events > 0 || hasTasks()) {
         return events;
       }
-      budget.slept(); // sleep now: repeated polls of a paused client would drain the budget
+      budget.slept(); // nothing arrived, so block instead of busy-polling again
       return super.runIo();
     }
 
     @SuppressWarnings("ThreadPriorityCheck") // the yield affects only performance
     private int poll() {
       int events = super.runIo();
-      if (events == 0) { // otherwise work was already pending, and polling saved nothing
+      if (events == 0) { // busy-poll only if no I/O was already pending
         long began = System.nanoTime();
         long time;
         do {
@@ -194,8 +184,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
 
     /**
-     * Reports pending tasks while busy-polling, because Netty transports do not sleep while a loop
-     * has tasks.
+     * Pretends to have tasks while busy-polling, because that keeps Netty from blocking for I/O.
      */
     @Override
     protected boolean hasTasks() {
@@ -203,11 +192,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
   }
 
-  /**
-   * The Netty classes for one {@link SocketApi}.
-   *
-   * @param api never {@code AUTO}
-   */
+  /** The Netty classes for one {@link SocketApi} other than {@code AUTO}. */
   private record SocketClasses(
       SocketApi api,
       IoHandlerFactory handlers,
@@ -217,18 +202,10 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     /** Maximum number of reads and writes that an event loop submits to the kernel together. */
     private static final int SUBMISSIONS = 1024;
 
-    /**
-     * Size of the completion queue: enough for 20,000 connections. Netty logs a warning when it is
-     * full.
-     */
+    /** Size of the io_uring completion queue: enough for 20,000 connections. */
     private static final int COMPLETIONS = 32 * 1024;
 
-    /**
-     * Loads the classes and their native library.
-     *
-     * @throws LinkageError if this system lacks or blocks the API, or if the library cannot be
-     *     loaded; see the cause
-     */
+    /** Loads the classes; throws LinkageError if this system lacks or blocks the API. */
     static SocketClasses of(SocketApi api) {
       return switch (api) {
         case IO_URING -> ioUring();
@@ -243,7 +220,7 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
 
     private static SocketClasses ioUring() {
-      // Otherwise an idle node appears to be in iowait. Requires Linux 6.15 or later.
+      // Keep an idle node from showing up as iowait in CPU statistics (Linux 6.15 or later).
       String noWait = "io.netty.iouring.enterNoIoWaitEnabled";
       System.setProperty(noWait, System.getProperty(noWait, "true"));
       IoUring.ensureAvailability();
@@ -258,15 +235,11 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
           IoUringServerDomainSocketChannel.class);
     }
 
-    /** The class that can listen on an address. */
     Class<? extends ServerChannel> listening(SocketAddress address) {
       return address instanceof UnixDomainSocketAddress ? unix : tcp;
     }
 
-    /**
-     * Converts an address, because Netty's io_uring transport uses a different type for Unix socket
-     * paths.
-     */
+    /** Converts a Unix socket address to the type that Netty's io_uring transport expects. */
     SocketAddress converted(SocketAddress address) {
       return api != SocketApi.NIO && address instanceof UnixDomainSocketAddress path
           ? new DomainSocketAddress(path.getPath().toString())

@@ -32,7 +32,7 @@ public final class LoopWatchdog {
 
   private final List<Probe> probes = new ArrayList<>();
 
-  /** A task that is never queued on a loop more than once at a time. */
+  /** Queues one task at a time on an event loop, and counts the checks until it has run. */
   private static final class Probe {
     final EventExecutor loop;
     volatile boolean isQueued;
@@ -78,10 +78,7 @@ public final class LoopWatchdog {
     return probes.stream().filter(Probe::isStuck).map(probe -> probe.loop).findFirst();
   }
 
-  /**
-   * Terminates the process. Logs from another thread, because the loop may be stuck in the logger,
-   * holding its lock.
-   */
+  /** Terminates the process. Logs from another thread, in case the stuck loop blocks the logger. */
   private static void exit(EventExecutor loop) {
     var logged = new CompletableFuture<Void>();
     try {

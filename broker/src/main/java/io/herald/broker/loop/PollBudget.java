@@ -13,13 +13,10 @@ final class PollBudget {
   /** The approximate cost of sleeping and waking up on a virtual machine. */
   private static final long SAVED_BY_POLL = 30_000;
 
-  /** The credit earned by each sleep, so that a loop eventually tries busy-polling again. */
+  /** Each sleep adds this to the balance, so that a loop eventually tries busy-polling again. */
   private static final long SAVED_BY_SLEEP = 250;
 
-  /**
-   * The credit at which busy-polling starts. It stops only at 0, so an occasional slow poll does
-   * not turn it off.
-   */
+  /** Busy-polling starts at this balance and stops at 0, so one slow poll does not turn it off. */
   private static final long FULL = 1_000_000;
 
   private long balance;
@@ -33,10 +30,7 @@ final class PollBudget {
     add(SAVED_BY_SLEEP);
   }
 
-  /**
-   * Records the duration of a poll, which can exceed {@link #POLL_MAX} if this thread was
-   * preempted.
-   */
+  /** Records a poll's duration. It can exceed {@link #POLL_MAX} if the thread was preempted. */
   void polled(long time) {
     add(time < POLL_MAX ? SAVED_BY_POLL - time : -time);
   }

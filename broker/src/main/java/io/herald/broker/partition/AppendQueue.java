@@ -43,7 +43,7 @@ final class AppendQueue {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private final int partition;
-  private final int batchBytesMax; // a single large append or the send window may exceed it
+  private final int batchBytesMax; // exceeded by one large append or a larger send window
   private final int grownBytesMax;
   private final SendWindow window;
   private final DedupWindow keys;
@@ -57,7 +57,6 @@ final class AppendQueue {
     this(partition, batchBytesMax, batchBytesMax, keys);
   }
 
-  /** Creates a queue whose batches can grow from {@code batchBytesMax} to {@code grownBytesMax}. */
   AppendQueue(int partition, int batchBytesMax, int grownBytesMax, DedupWindow keys) {
     this.partition = partition;
     this.grownBytesMax = grownBytesMax;
@@ -154,8 +153,7 @@ final class AppendQueue {
         append.replyTo().tell(new AppendReply.Appended(append.token(), firstId, true));
       }
     }
-    waitingSinceNanos =
-        NodeClock.monotonicNanos(); // the wait restarts for appends that did not fit
+    waitingSinceNanos = NodeClock.monotonicNanos(); // arrival time of the appends left over
     if (writing.isEmpty()) {
       return null;
     }
@@ -189,8 +187,8 @@ final class AppendQueue {
   }
 
   /**
-   * Fails all appends and returns their message count. Waiting appends are rejected; for those
-   * being written, the outcome is unknown.
+   * Rejects the waiting appends. Appends that are being written fail with an unknown outcome.
+   * Returns the total number of messages.
    */
   long reject(String reason) {
     long rejected = writing.count + waiting.stream().mapToLong(Append::count).sum();
@@ -215,17 +213,14 @@ final class AppendQueue {
   }
 
   /**
-   * Called when the partition has stopped. Waiting appends are not stored; for those being written,
-   * the outcome is unknown.
+   * Called when the partition stops. Waiting appends may be resent; others have unknown outcomes.
    */
   void end(String reason) {
     answerWriting(append -> append.failWithUnknownOutcome(reason));
     answerWaiting(Append::redirect);
   }
 
-  /**
-   * Called when the topic was deleted; its publishers may retry on a new topic with the same name.
-   */
+  /** Tells all publishers to resend, because the topic was deleted and may be re-created. */
   void redirect() {
     answerWriting(Append::redirect);
     answerWaiting(Append::redirect);
@@ -243,8 +238,7 @@ final class AppendQueue {
   }
 
   /**
-   * The appends that form one event, and their duplicates. All have the same audience: either all
-   * channels or one particular channel.
+   * The appends of one write. All have the same audience: every channel, or one specific channel.
    */
   private static final class Batch {
     private final List<Append> appends = new ArrayList<>();
@@ -271,19 +265,17 @@ final class AppendQueue {
       return keys != null;
     }
 
-    /**
-     * An upper bound for an append's encoded size. Each header character takes up to three bytes,
-     * and each append also stores its publisher.
-     */
+    /** An upper bound for an append's stored size. A header character takes up to three bytes. */
     private static long encodedBytesMax(Append append) {
       long headerBytes = append.metadata().headers().sizeBytes();
       return append.frames().length + 3 * headerBytes + AppendSender.APPEND_BYTES;
     }
 
     /**
-     * Whether an append fits into this batch. Up to {@code bytesMax}, the size is only estimated. A
-     * batch may grow further, up to {@code grownBytes}, but then an upper bound of its encoded size
-     * is used, because it comes closer to the store's write limit.
+     * Whether an append fits into this batch. Either the estimated batch size must stay within
+     * {@code bytesMax}, or the worst-case size within {@code grownBytes}. The worst case is used
+     * for {@code grownBytes} because that limit is closer to the largest write that the store
+     * accepts.
      */
     boolean takes(Append append, int bytesMax, long grownBytes) {
       boolean fits =
@@ -292,12 +284,11 @@ final class AppendQueue {
       return appends.isEmpty()
           || (fits
               && append.metadata().audience().equals(audience)
-              && append.metadata().messageKeys().isEmpty()); // could repeat a key in the batch
+              && append.metadata().messageKeys().isEmpty()); // the batch may already have its keys
     }
 
     /**
-     * Adds an append. If the batch already contains its key, it gets the same response as the
-     * original and is not written.
+     * Adds an append. If its deduplication key is already in the batch, it is only acknowledged.
      */
     void add(Append append, boolean hasKey) {
       if (hasKey && !addKey(append.metadata().key().orElseThrow(), count)) {
@@ -334,11 +325,7 @@ final class AppendQueue {
       return true;
     }
 
-    /**
-     * The messages with IDs and timestamps.
-     *
-     * @param keptFrom deduplication keys of messages below this offset are evicted
-     */
+    /** Assigns IDs and timestamps. Deduplication keys below the offset {@code keptFrom} expire. */
     MessageBatch stamped(int partition, long baseOffset, long timestampNanos, long keptFrom) {
       Deferrals due = deferrals.startingAt(timestampNanos / NANOS_PER_MILLI);
       return MessageBatch.stamped(partition, baseOffset, count, joined(), due, timestampNanos)

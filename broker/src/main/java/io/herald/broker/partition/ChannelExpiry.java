@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 record ChannelExpiry(PartitionId id, TopicStats stats, Consumer<TopicRequest> topic) {
   private static final Logger LOG = LoggerFactory.getLogger(ChannelExpiry.class);
 
-  /** Whether this partition agrees to mark the channel as unused or, if it is marked, delete it. */
+  /** Returns whether this partition votes to mark the channel as unused or to delete it. */
   boolean check(ChannelName name, ChannelSettings settings, UnusedChannel unused, long nowMillis) {
     ChannelStats seen = stats.channel(name);
     UnusedChannel.Step step =
@@ -53,9 +53,9 @@ record ChannelExpiry(PartitionId id, TopicStats stats, Consumer<TopicRequest> to
         step == UnusedChannel.Step.UNMARK ? 0 : UnusedChannel.expiresSoonAt(settings, nowMillis);
     if (expiresAt > 0 && counts.value(Count.EXPIRES) == 0) {
       LOG.warn(
-          "topic {}: channel {} has had no consumer since {}. It will be deleted with"
-              + " its messages at {}, unless a consumer connects or its expire-unused"
-              + " setting changes",
+          "topic {}: channel {} has had no consumer since {}."
+              + " It will be deleted with its messages at {},"
+              + " unless a consumer connects or its expire-unused setting changes",
           id.topic(),
           name,
           settings.unusedSince(),

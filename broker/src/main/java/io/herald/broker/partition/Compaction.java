@@ -76,7 +76,7 @@ final class Compaction {
     Optional<Compact> next(Optional<Needs> needs, long freedBytes);
   }
 
-  /** Abandons an attempt that has failed or was interrupted, so that its data is deleted. */
+  /** Abandons a failed or interrupted compaction, so that its partial output is deleted. */
   void cleanUp() {
     if (!isBusy() && log.manifest().isCompacting() && !log.isManifestWriting()) {
       log.persist(
@@ -131,7 +131,7 @@ final class Compaction {
               });
       case REWRITE -> {
         // Reject seeks into the segment from now on. Then ask the channels again which messages
-        // they need, because one may have been rewound since the last query.
+        // they need, because a channel may have been rewound since the last query.
         log.cleaner().blockBelow(segment.endOffset());
         when(channels.needed(), again -> copy(segment, again));
       }
@@ -164,10 +164,7 @@ final class Compaction {
                 }));
   }
 
-  /**
-   * Logs a failure. Attempts are retried often, so only the first failure after a success is logged
-   * as a warning.
-   */
+  /** Logs a failed compaction. Retries are frequent, so only the first failure is a warning. */
   private void logFailure(Throwable failure) {
     if (isFailing || log.isDown() || !(BrokerException.unwrap(failure) instanceof IOException)) {
       context.getLog().debug("partition {}: cannot compact old segments", id, failure);
@@ -177,7 +174,7 @@ final class Compaction {
     context
         .getLog()
         .warn(
-            "partition {}: cannot compact old segments to reclaim their space;" + " retrying: {}",
+            "partition {}: cannot compact old segments to reclaim their space; retrying: {}",
             id,
             BrokerException.unwrap(failure).getMessage());
   }
@@ -222,10 +219,7 @@ final class Compaction {
     log.persist(List.of(new CarryOverStarted(number)), write, this::end);
   }
 
-  /**
-   * An actor that writes the compacted segment chunk by chunk. {@code chunk} contains the first
-   * batches, and {@code reader} refills it.
-   */
+  /** An actor that writes the compacted segment from {@code chunk}, which the reader refills. */
   private Behavior<Object> writer(
       String persistenceId,
       NeededReader reader,
@@ -258,10 +252,7 @@ final class Compaction {
         });
   }
 
-  /**
-   * Takes the events for the next write. A write is one Raft entry or Cassandra mutation, so it has
-   * the same size limit as a write of new messages.
-   */
+  /** Takes the batches for the next write, which must fit one Raft entry or Cassandra mutation. */
   private List<MessagesAppended> nextWrite(Queue<MessageBatch> batches) {
     List<MessagesAppended> events = new ArrayList<>();
     long room = shared.store().batchBytesMax();

@@ -13,14 +13,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Charges the deduplication keys of a partition to {@link HeapBudget#KEYS}. While that budget is
- * exceeded, a partition with more than an equal share evicts its oldest keys, as it does at {@code
- * --dedup-keys-max}. A topic keeps its minimum, however many partitions the other topics have. Runs
- * in the partition's actor.
+ * exceeded, a partition that uses more than an equal share of it evicts its oldest keys. The budget
+ * also guarantees each topic a minimum amount of memory. Runs in the partition's actor.
  */
 final class DedupMemory {
-  /**
-   * Heap size of a key in the {@link DedupWindow} and of a key in the log's state, respectively.
-   */
+  /** Heap size of a deduplication key in the lookup table. */
   static final int WINDOW_BYTES = 120;
 
   static final int STORED_BYTES = 64;
@@ -33,7 +30,7 @@ final class DedupMemory {
   private static final Logger LOG = LoggerFactory.getLogger(DedupMemory.class);
   private static final LogLimit LINES = new LogLimit(Duration.ofMinutes(1));
 
-  /** The number of partitions in this process whose keys are counted. */
+  /** The number of partitions in this process that have deduplication keys. */
   private static final NodeRuntime.Local<AtomicInteger> USERS =
       new NodeRuntime.Local<>(AtomicInteger::new);
 
@@ -49,10 +46,8 @@ final class DedupMemory {
   }
 
   /**
-   * Counts the keys and evicts some if necessary; called whenever keys were added.
-   *
-   * @return whether keys were evicted, in which case the caller must also drop them from its stored
-   *     keys
+   * Charges the deduplication keys to the memory budget, and evicts some if it is exceeded. Returns
+   * whether it evicted any, in which case the caller must also drop them from its stored keys.
    */
   boolean update(long storedKeys) {
     recount(storedKeys);
@@ -60,9 +55,9 @@ final class DedupMemory {
     if (excess <= 0) {
       return false;
     }
-    // Halve this partition's share once for every 25% by which the budget is exceeded. Idle
-    // partitions give up their excess keys only at their next housekeeping run, so with a fixed
-    // share, new partitions could exceed the budget without bound.
+    // Halve this partition's share for every 25% by which the budget is exceeded. With a fixed
+    // share, memory could grow without bound as partitions are added, because idle partitions
+    // evict keys only periodically.
     long halvings = Math.min(Integer.SIZE, 4 * excess / budget.bytesMax());
     long share = (budget.bytesMax() / Math.max(1, USERS.get().get()) / KEY_BYTES) >> halvings;
     long kept = Math.max(Math.max(KEYS_MIN, share), window.size() - excess / KEY_BYTES - 1);
@@ -73,9 +68,9 @@ final class DedupMemory {
     String ending = LINES.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       LOG.warn(
-          "{}: deduplication keys exceed their memory budget; evicting the oldest"
-              + " before --dedup-window ends; {}. Shorten --dedup-window, or raise HERALD_HEAP"
-              + " to retain more{}",
+          "{}: deduplication keys exceed their memory budget;"
+              + " evicting the oldest before --dedup-window ends; {}."
+              + " Shorten --dedup-window, or raise HERALD_HEAP to retain more{}",
           id,
           budget.describe(),
           ending);

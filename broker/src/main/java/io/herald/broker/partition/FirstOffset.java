@@ -25,8 +25,9 @@ final class FirstOffset {
   }
 
   /**
-   * The offset at which a partition continues after a restore. To avoid reusing IDs, it is beyond
-   * all offsets issued since the backup. If the clock is unusable, it is a guess.
+   * The offset at which a partition continues after a restore. It is higher than all offsets issued
+   * since the backup, so that no ID is reused. If the clock is behind, this skips a fixed large
+   * gap.
    */
   static long afterRestore(long tail, long nowMillis) {
     return of(nowMillis) > tail ? of(nowMillis) : tail + BLIND_GAP;

@@ -10,8 +10,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The messages at the end of a partition that its channels may not read yet, because the topic is
- * paused, may inherit a pause, or has no channel. The manifest stores where they start. Part of the
- * actor {@link TopicPartition}.
+ * paused, may be paused on other nodes, or has no channel. The manifest stores where they start.
+ * Part of the actor {@link TopicPartition}.
  */
 final class HeldMessages {
   private static final long NOT_HELD = -1;
@@ -19,10 +19,9 @@ final class HeldMessages {
   private final PartitionLog log;
   private final Runnable released;
   private long from = NOT_HELD;
-  private boolean isReleaseWritten; // the manifest write that ends withholding was already issued
+  private boolean isReleaseWritten; // persist() has already issued the MessagesReleased event
   private int pendingHolds;
 
-  /** Creates an instance that runs {@code released} whenever messages are released to channels. */
   HeldMessages(PartitionLog log, Runnable released) {
     this.log = log;
     this.released = released;
@@ -54,17 +53,14 @@ final class HeldMessages {
   }
 
   /**
-   * Whether the effect of {@link #hold} is not stored yet. New messages must wait until it is, or a
-   * crash would release them to the channels.
+   * Whether the decision to withhold messages from the channels is not stored yet. New messages
+   * must wait until it is, or a crash would release them.
    */
   boolean isPending() {
     return pendingHolds > 0;
   }
 
-  /**
-   * Makes all withheld messages visible to the channels, and stops withholding new ones. No {@link
-   * #persist} may be in progress.
-   */
+  /** Releases all held messages and stops holding new ones. No {@link #persist} may be running. */
   void release() {
     if (isReleaseWritten) {
       isReleaseWritten = false;
@@ -76,14 +72,12 @@ final class HeldMessages {
   }
 
   /**
-   * Writes the caller's events to the manifest, optionally together with the event that releases
-   * the withheld messages.
-   *
-   * @param releases whether a {@link #release} is expected to follow, and should share this write
+   * Writes events to the manifest. Set {@code releases} if {@link #release} will be called next, so
+   * that the same write also records the release of the held messages.
    */
   void persist(List<ManifestEvent> events, boolean releases, Runnable stored, Runnable failed) {
     List<ManifestEvent> all = new ArrayList<>(events);
-    if (isReleaseWritten || (releases && isHolding())) { // a retry repeats the release
+    if (isReleaseWritten || (releases && isHolding())) { // a retry must include the event too
       all.add(ManifestEvent.MessagesReleased.INSTANCE);
       isReleaseWritten = true;
     }

@@ -5,15 +5,15 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.StoreSettings;
 
 /**
- * What remains in memory of a passivated partition, besides its statistics. It is valid until the
- * partition starts again or this node resigns, because nothing else changes a partition.
+ * The state that stays in memory, besides statistics, while an idle partition's actor is stopped
+ * (passivated). It is valid until the actor restarts or this node stops leading the partition.
  *
  * @param dueMillis when the partition next has work, in epoch milliseconds; Long.MAX_VALUE = never
  * @param clockSteps the value of {@link NodeClock#steps} when {@code dueMillis} was computed
- * @param settings the settings in effect at that moment
+ * @param settings the settings in effect when {@code dueMillis} was computed
  * @param canFreeSpace whether the partition could free space under {@link DiskPressure}
- * @param channelsStartedMillis since when the channels have been available for consumers to
- *     reconnect; see {@link UnusedChannel}
+ * @param channelsStartedMillis when the grace period for consumers to reconnect began; see {@link
+ *     UnusedChannel}
  */
 record IdlePartition(
     long incarnation,
@@ -25,7 +25,7 @@ record IdlePartition(
     long channelsStartedMillis,
     Writes writes,
     Sweeps sweeps) {
-  /** A copy of the {@link PartitionLog} fields that track its writes; they are documented there. */
+  /** The {@link PartitionLog} fields that are restored when the partition starts again. */
   record Writes(
       long lastWrittenMillis,
       long writesFrom,
@@ -35,8 +35,8 @@ record IdlePartition(
       boolean isOpenSegmentOurs) {}
 
   /**
-   * The progress of {@link ObjectCleaner} and {@link ObjectAuditor}; {@code archiveId} is 0 before
-   * the first sweep.
+   * The progress of the periodic job that cleans up and audits the archive. {@code archiveId} is 0
+   * until the job has run once.
    */
   record Sweeps(long nextMillis, int archiveId, long readTo) {}
 

@@ -12,8 +12,8 @@ import java.util.concurrent.CompletionStage;
 @FunctionalInterface
 public interface KnownChannels {
   /**
-   * The topic's durable channels, settings and paused state on other nodes. The topic accepts no
-   * messages until this completes, so it takes at most a few seconds and never fails.
+   * Looks up the topic's durable channels, settings and paused state on other nodes. It never fails
+   * and takes at most a few seconds, because the topic accepts no messages until it completes.
    */
   CompletionStage<Listing> of(TopicName topic);
 

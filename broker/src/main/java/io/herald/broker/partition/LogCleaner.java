@@ -37,10 +37,7 @@ import java.util.stream.Collectors;
  * deleted like any finished ones.
  */
 final class LogCleaner {
-  /**
-   * Maximum number of logs that are deleted concurrently. Each deletion is a write to the manifest,
-   * and publishes wait for those writes when a segment is sealed.
-   */
+  /** Limits concurrent segment deletions, because their manifest writes can delay publishes. */
   private static final int PURGES_MAX = 32;
 
   private static final Duration PURGE_AGAIN_AFTER = Duration.ofSeconds(1);
@@ -71,9 +68,10 @@ final class LogCleaner {
       context
           .getLog()
           .warn(
-              "partition {} was restored from a backup or its last replica. Its finished messages are kept"
-                  + " for another retention-age, until {}; raise that setting to keep them"
-                  + " longer. Message IDs skip ahead, so that no ID is issued twice",
+              "partition {} was restored from a backup or from its last surviving replica."
+                  + " Its finished messages are kept for another retention-age, until {};"
+                  + " raise that setting to keep them longer."
+                  + " Message IDs skip ahead, so that no ID is issued twice",
               id,
               Instant.ofEpochSecond((nowMillis + log.rules().retention().ageMillis()) / 1000));
     }
@@ -88,16 +86,11 @@ final class LogCleaner {
     return !isBeingDeleted(segment) && !segment.isCompacted() && segment.endOffset() > blockedBelow;
   }
 
-  /** Whether segments are being deleted. */
   boolean isDeleting() {
     return deletions > 0 || !unlisting.isEmpty() || !purging.isEmpty();
   }
 
-  /**
-   * Drops the messages below an offset, whether finished or not; 0 = none.
-   *
-   * @param dropped receives the offset once it is stored
-   */
+  /** Drops all messages below an offset, even unfinished ones; calls back once that is stored. */
   void drop(long upTo, LongConsumer dropped) {
     if (upTo > droppingTo) {
       droppingTo = upTo;
@@ -109,10 +102,11 @@ final class LogCleaner {
   }
 
   /**
-   * Deletes finished segments, and those that have been replaced.
+   * Deletes finished segments, and segments that compaction has replaced.
    *
-   * @param segments those that are still in the manifest must be the partition's oldest
-   * @param deleted receives their size in bytes, or 0 after a failure
+   * @param segments the segments to delete. Any that are still in the manifest must be the oldest
+   *     segments of the partition
+   * @param deleted receives their total size in bytes, or 0 after a failure
    */
   void delete(List<Segment> segments, LongConsumer deleted) {
     if (segments.isEmpty() && obsolete().isEmpty()) {
@@ -137,7 +131,7 @@ final class LogCleaner {
           if (failure == null || isDiskFull()) {
             purgeAll(purgeable.join(), SegmentPlanner.bytes(segments), deleted);
           } else {
-            deleted.accept(0); // the next plan will include these segments again
+            deleted.accept(0); // retention will select these segments again
           }
         });
   }
@@ -152,8 +146,8 @@ final class LogCleaner {
   }
 
   /**
-   * Removes segments from the manifest, and retries until that is stored. On a full disk, the write
-   * may need the space of these segments, so they are purged first.
+   * Removes segments from the manifest, and retries until the manifest write succeeds. If the write
+   * fails on a full disk, the segments' data is purged first to make room.
    */
   private void unlist(List<Segment> listed, CompletableFuture<List<Segment>> purgeable) {
     long from = listed.get(0).baseOffset();
@@ -179,10 +173,7 @@ final class LogCleaner {
         (done, failure) -> deleted.accept(failure == null ? bytes : 0));
   }
 
-  /**
-   * Prevents channels from seeking to messages below {@code offset}; 0 = allows all stored
-   * messages.
-   */
+  /** Prevents channels from seeking below {@code offset}; 0 lifts the restriction. */
   void blockBelow(long offset) {
     blockedBelow = offset;
   }
@@ -227,7 +218,6 @@ final class LogCleaner {
         });
   }
 
-  /** Called when the deletion of a segment's data has succeeded or failed. */
   private void segmentPurged(Segment segment, boolean isPurged) {
     long number = segment.number();
     Runnable done =
@@ -249,10 +239,8 @@ final class LogCleaner {
   }
 
   /**
-   * Deletes logs that are no longer referenced. Retries until it succeeds, because otherwise they
-   * would stay in the store forever.
-   *
-   * @param purged runs in the partition's actor
+   * Deletes logs that are no longer referenced, and then runs {@code purged} in the partition's
+   * actor. Retries until it succeeds, because otherwise they would stay in the store forever.
    */
   void purge(List<String> persistenceIds, Runnable purged) {
     List<String> rest =

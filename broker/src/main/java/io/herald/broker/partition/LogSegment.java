@@ -26,14 +26,13 @@ import java.util.List;
 import org.slf4j.event.Level;
 
 /**
- * Recovers a segment of a partition's log. If the store has no {@link
- * io.herald.persistence.journal.EventWriter}, this actor also stores the segment's messages, as one
- * event per batch. The partition sends one {@link Write} at a time, so this actor never stashes
- * messages. Its state consists of a few numbers and an index. Snapshots keep recovery short,
- * regardless of the size of the segment.
+ * Recovers a segment of a partition's log, using snapshots to speed up recovery. If the store has
+ * no {@link io.herald.persistence.journal.EventWriter}, this actor also stores the segment's
+ * messages, as one event per batch. The partition sends one {@link Write} at a time, so nothing is
+ * stashed.
  *
- * <p>After a failure it reports once and waits to be stopped; its parent starts a new one. {@link
- * io.herald.broker.keeper.EventKeeper} explains why a restart in place is not safe.
+ * <p>If this actor fails, it reports the failure once and waits for its parent to replace it.
+ * {@link io.herald.broker.keeper.EventKeeper} explains why a restart in place is not safe.
  */
 final class LogSegment
     extends EventSourcedBehavior<LogSegment.Write, MessagesAppended, SegmentState> {
@@ -41,10 +40,7 @@ final class LogSegment
   /** Stores batches atomically. */
   record Write(List<MessagesAppended> events) {}
 
-  /**
-   * Suspends a failed actor until its parent stops it. Without a backoff, Akka would log a stack
-   * trace for each actor; see {@link StoreErrorLog}.
-   */
+  /** Suspends a failed actor until its parent stops it. Logs the failure only at debug level. */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
       SupervisorStrategy.restartWithBackoff(Duration.ofDays(1), Duration.ofDays(1), 0)
           .withLogLevel(Level.DEBUG);
@@ -72,8 +68,8 @@ final class LogSegment
       ActorRef<PartitionProtocol.Command> partition) {
     Behavior<Write> segment =
         Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
-    // Akka's persistence supervisor does not handle all failures, such as a rejected event, so
-    // apply the same strategy to the rest.
+    // The supervisor built into Akka Persistence misses some failures, such as an event
+    // that the journal rejects.
     return Behaviors.supervise(segment).onFailure(WAIT_FOR_STOP);
   }
 
@@ -110,7 +106,7 @@ final class LogSegment
   @Override
   public SignalHandler<SegmentState> signalHandler() {
     return newSignalHandlerBuilder()
-        .onSignal(PreRestart.instance(), state -> failed("the journal has failed"))
+        .onSignal(PreRestart.instance(), state -> failed("the store reported an error"))
         .onSignal(RecoveryFailed.class, (state, signal) -> failed(signal.getFailure().getMessage()))
         .onSignal(
             SnapshotFailed.class,
@@ -140,7 +136,7 @@ final class LogSegment
     }
   }
 
-  /** Handles a failed snapshot. This is not critical; the next recovery just takes longer. */
+  /** Logs a failed snapshot. It only makes the next recovery take longer. */
   static void snapshotFailed(String persistenceId, Throwable cause) {
     StoreErrorLog.report(persistenceId, "could not store a snapshot: " + cause.getMessage());
   }

@@ -51,8 +51,8 @@ final class NeededReader {
     OffsetRanges range = needed.unfinished();
     unseen = range.offsetCount();
     if (!needed.parked().isEmpty()) {
-      // Parked messages (deferred publishes that wait in the log) can be anywhere in the
-      // segment, so read all of it to make sure that none is missing.
+      // Deferred publishes that are not yet due ("parked") can be anywhere in the segment, so read
+      // all of it to make sure that none is missing.
       range = OffsetRanges.of(segment.baseOffset(), segment.endOffset());
       unseen += segment.readableCount();
     }
@@ -60,7 +60,6 @@ final class NeededReader {
     end = range.isEmpty() ? 0 : range.end(range.rangeCount() - 1);
   }
 
-  /** The number of messages read so far. */
   long count() {
     return count;
   }
@@ -70,7 +69,7 @@ final class NeededReader {
     return read(false).thenApply(done -> new Usage(needed.readCount(), bytes, largestBytes));
   }
 
-  /** Reads the next messages into a queue that the caller must drain; empty at the end. */
+  /** Reads the next messages into a queue, which the caller must drain. Empty if none are left. */
   CompletionStage<Queue<MessageBatch>> nextChunk() {
     chunkBytes = 0;
     return read(true).thenApply(done -> chunk);
@@ -123,8 +122,8 @@ final class NeededReader {
   }
 
   /**
-   * Adds the frames in {@code [from, to)} to the size statistics. For the largest size, assumes
-   * that all the header bytes belong to a single frame.
+   * Adds the frames in {@code [from, to)} to the size statistics. When estimating the largest
+   * frame, assumes the worst case: that one frame has all of {@code headerBytes}.
    */
   private void account(byte[] frames, int from, int to, int headerBytes) {
     bytes += to - from + headerBytes;
@@ -145,7 +144,10 @@ final class NeededReader {
     return parked.build();
   }
 
-  /** Part of a batch, without its deduplication keys, which are in the manifest. */
+  /**
+   * Builds a batch of the messages in {@code [from, to)}. Omits their deduplication keys, which are
+   * stored in the manifest.
+   */
   private static MessageBatch piece(
       MessageBatch batch, long from, long to, byte[] frames, Headers headers) {
     BatchMetadata.Publishers.Builder publishers = new BatchMetadata.Publishers.Builder();

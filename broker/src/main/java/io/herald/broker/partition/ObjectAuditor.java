@@ -25,25 +25,21 @@ import java.util.function.BooleanSupplier;
  * herald topic skip-lost}. Part of the actor {@link TopicPartition}.
  *
  * <p>An audit lists the archived objects, and then reads the suspects: objects that are missing
- * from the listing or have failed a read. An object is declared bad only after a read. An archive
- * may contain terabytes, so the other objects are read only while a caller is waiting, and the next
- * audit continues from there. One audit runs at a time, and callers that arrive meanwhile share the
- * next audit.
+ * from the listing or have failed a read. Only a failed read proves that an object is bad. An
+ * archive may contain terabytes, so the other objects are read only while a caller is waiting, and
+ * the next audit continues from there. One audit runs at a time.
  */
 final class ObjectAuditor {
   private static final int SUSPECT_READS_MAX = 4;
 
-  /**
-   * Lower than the number of verification threads, so that audits leave threads free for verifying
-   * an object before its local copy is deleted.
-   */
+  /** The limit on concurrent reads of non-suspect objects; leaves threads for other checks. */
   private static final int OTHER_READS_MAX = 2;
 
   private final PartitionLog log;
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private Run run; // null while idle
-  long readTo; // where the next audit resumes reading the objects that are not suspect
+  long readTo; // the next audit verifies objects starting at this offset
 
   ObjectAuditor(PartitionLog log, ObjectChecker checker) {
     this.log = log;
@@ -51,9 +47,7 @@ final class ObjectAuditor {
     this.checker = checker;
   }
 
-  /**
-   * Lists the archived objects and reads all that may be missing or corrupt, without a time limit.
-   */
+  /** Lists the archived objects and reads all that may be missing or corrupt, however slowly. */
   CompletionStage<ArchiveAudit> audit() {
     if (run == null) {
       run = new Run();
@@ -63,11 +57,10 @@ final class ObjectAuditor {
   }
 
   /**
-   * Waits for an audit that begins after this call, because a running audit may have listed or read
-   * the objects before they changed. When the time limit expires, completes with the partial
-   * findings of the running audit.
+   * Runs a new audit once the current one, whose findings may be outdated, has ended. If {@code
+   * limit} expires first, the result contains the findings so far.
    *
-   * @param readsAll whether to also read the objects that are not suspects
+   * @param readsAll whether to read every object, and not only those that may be missing or corrupt
    */
   CompletionStage<ArchiveAudit> audit(Duration limit, boolean readsAll, Cancellation cancellation) {
     int objects = (int) log.manifest().segments().stream().filter(Segment::hasObject).count();
@@ -106,10 +99,7 @@ final class ObjectAuditor {
   private final class Run {
     private final CompletableFuture<ArchiveAudit> result = new CompletableFuture<>();
 
-    /**
-     * The archived segments. Captured before the archive is listed, so the listing must contain an
-     * object for each of them.
-     */
+    /** Captured before the archive is listed, so each of these segments must be in the listing. */
     private final List<Segment> expected =
         log.manifest().segments().stream().filter(Segment::hasObject).toList();
 
@@ -118,7 +108,7 @@ final class ObjectAuditor {
     private final List<BadObject> bad = new ArrayList<>();
     private final Set<Integer> archiveIds = new HashSet<>();
     private Map<String, Long> listed; // null until the listing is complete
-    private final List<BooleanSupplier> callers = new ArrayList<>(); // true = keep reading
+    private final List<BooleanSupplier> callers = new ArrayList<>();
     private int reading;
     private int readingSuspects;
     private int read;
@@ -160,14 +150,14 @@ final class ObjectAuditor {
     private void proceed() {
       boolean mayRead = error.isEmpty() && log.tiering().isRunning();
       while (mayRead && !suspects.isEmpty() && reading < SUSPECT_READS_MAX) {
-        check(suspects.remove(), 1);
+        check(suspects.remove(), true);
       }
       while (mayRead
           && !others.isEmpty()
           && reading < OTHER_READS_MAX
           && callers.stream().anyMatch(BooleanSupplier::getAsBoolean)) {
         readTo = others.element().endOffset();
-        check(others.remove(), 0);
+        check(others.remove(), false);
       }
       if (reading == 0) {
         run = null;
@@ -176,13 +166,13 @@ final class ObjectAuditor {
       }
     }
 
-    private void check(Segment segment, int suspect) {
+    private void check(Segment segment, boolean isSuspect) {
       reading++;
-      readingSuspects += suspect;
+      readingSuspects += isSuspect ? 1 : 0;
       Runnable done =
           () -> {
             reading--;
-            readingSuspects -= suspect;
+            readingSuspects -= isSuspect ? 1 : 0;
             proceed();
           };
       log.when(archive.verify(log.id, segment), (any, failure) -> checked(segment, failure, done));

@@ -24,19 +24,19 @@ import java.util.function.Consumer;
  * because running them concurrently would leave no copy.
  */
 final class ObjectChecker {
-  /** Repairs of a segment before backing off, in case the archive corrupts every upload. */
+  /** The maximum number of immediate re-uploads of a segment, in case every upload is corrupt. */
   private static final int REPAIRS_MAX = 3;
 
   private final PartitionLog log;
   private final NodeArchive archive;
-  private final Map<Long, List<Runnable>> locked = new HashMap<>(); // waiting repairs, by segment
-  private final Map<Long, Integer> repairs = new HashMap<>(); // by segment, since an intact object
+  private final Map<Long, List<Runnable>> locked = new HashMap<>(); // repairs awaiting the lock
+  private final Map<Long, Integer> repairs = new HashMap<>(); // attempts, by segment number
   private final NavigableMap<Long, BadObject> lost = new TreeMap<>(); // by first offset
   private final Runnable sweepSoon;
   private boolean isRechecking;
   private boolean isReported;
 
-  /** The outcome of a check before an eviction. */
+  /** Whether a segment's local copy may be deleted, given the state of its archived object. */
   enum Verdict {
     /** The object is intact. The segment stays locked until {@link #unlock}. */
     EVICT,
@@ -46,14 +46,13 @@ final class ObjectChecker {
     DAMAGED
   }
 
-  /** Creates a checker; {@code sweepSoon} runs when an object is bad, because others may be too. */
+  /** Creates a checker. On a bad object, it calls {@code sweepSoon} to have all objects checked. */
   ObjectChecker(PartitionLog log, Runnable sweepSoon) {
     this.sweepSoon = sweepSoon;
     this.log = log;
     this.archive = log.shared.archive();
   }
 
-  /** Decides whether the local copy of a segment may be deleted now. */
   void beforeEviction(Segment segment, Consumer<Verdict> next) {
     if (current(segment) == null || !lock(segment)) {
       next.accept(Verdict.KEEP);
@@ -113,9 +112,9 @@ final class ObjectChecker {
   }
 
   /**
-   * Handles a bad object. If the local copy is intact, the segment is marked as unarchived. The
-   * local copy may be missing even though the manifest lists it, in which case the manifest must
-   * keep its reference to the object.
+   * Handles a missing or corrupt archived object. If the segment's local copy is intact, removes
+   * the object from the manifest, so that the segment is uploaded again. Otherwise records it as
+   * lost.
    *
    * @param next receives the bad object, or empty if the object is no longer needed
    */
@@ -174,15 +173,11 @@ final class ObjectChecker {
     return known != null && !isResolved(known);
   }
 
-  /** Records that the object of a segment has just been read in full. */
   void intact(Segment segment) {
     lost.remove(segment.baseOffset());
   }
 
-  /**
-   * Rechecks the first archived object that was reported lost. If it is readable again, requests a
-   * sweep, which rechecks the remaining lost objects.
-   */
+  /** Rereads the first lost object. If it is readable again, requests a check of all objects. */
   void housekeep() {
     report();
     if (lost.isEmpty() || isRechecking) {
@@ -201,7 +196,7 @@ final class ObjectChecker {
         });
   }
 
-  /** Reports the lost objects, except for segments that were deleted, replaced or skipped. */
+  /** Reports the lost objects, omitting those that were deleted, replaced or declared lost. */
   void report() {
     lost.values().removeIf(each -> !log.tiering().isRunning() || isResolved(each));
     if (isReported || !lost.isEmpty()) {

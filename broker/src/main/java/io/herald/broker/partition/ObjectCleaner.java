@@ -23,13 +23,13 @@ import java.util.stream.Stream;
  * TopicPartition}. The list of obsolete objects is not persisted, because a sweep finds them again.
  *
  * <p>A sweep lists the objects, then writes to the manifest as a fence, and only then compares the
- * two. If the write succeeds, this actor was the manifest's only writer after the listing. Each
- * listed object was therefore uploaded either by this actor, which knows its uploads in progress,
- * or by an earlier leader, which can no longer record the upload. If a former leader sweeps, its
- * write fails and it deletes nothing. No clock is involved.
+ * two. If the write succeeds, this node was still the leader after the listing. Each listed object
+ * was therefore uploaded either by this actor, which knows its uploads in progress, or by an
+ * earlier leader, which can no longer record the upload. If a former leader sweeps, its write fails
+ * and it deletes nothing.
  */
 final class ObjectCleaner {
-  /** Periodic sweeps also find the objects that a former leader has uploaded late. */
+  /** How often to look for unreferenced objects, such as late uploads by a former leader. */
   private static final Duration SWEEP_INTERVAL = Duration.ofHours(6);
 
   final ObjectChecker checker;
@@ -44,10 +44,7 @@ final class ObjectCleaner {
   private boolean isDeleting;
   private boolean isSweeping;
 
-  /**
-   * Creates a cleaner; {@code uploading} is a live view of the IDs of the upload attempts that may
-   * still be recorded in the manifest.
-   */
+  /** {@code uploading} is a live view of the IDs of uploads that are not yet in the manifest. */
   ObjectCleaner(PartitionLog log, Collection<Long> uploading) {
     this.log = log;
     this.archive = log.shared.archive();
@@ -66,7 +63,7 @@ final class ObjectCleaner {
     copier.proceed();
   }
 
-  /** The time of the next sweep; see {@link Passivation}. */
+  /** When the archive must next be swept, in epoch milliseconds; 0 if there is work to do now. */
   long nextWorkMillis() {
     long now = NodeClock.monotonicMillis();
     boolean isBusy =
@@ -129,7 +126,6 @@ final class ObjectCleaner {
         });
   }
 
-  /** Requests a sweep with the next housekeeping run. */
   void sweepSoon() {
     nextSweepMillis = Long.MIN_VALUE;
   }
@@ -165,8 +161,8 @@ final class ObjectCleaner {
     // Never delete objects whose offsets were skipped when the partition was restored.
     // They are the only copies of the messages that the restored log lacks.
     orphans.removeIf(key -> log.restores().gaps().contains(ObjectKeys.baseOffset(key)));
-    // Keep objects that start at or after the open segment. No earlier leader can have
-    // uploaded them, so they come from a recovery that this node does not know about.
+    // Keep objects that start at or after the open segment. Only sealed segments are uploaded, so
+    // these objects must come from a recovery of the partition that this node does not know about.
     Segment open = log.manifest().openSegment();
     orphans.removeIf(key -> open != null && ObjectKeys.baseOffset(key) >= open.baseOffset());
     orphans.removeIf(key -> uploading.contains(ObjectKeys.attempt(key)));
@@ -181,10 +177,9 @@ final class ObjectCleaner {
   }
 
   /**
-   * Handles the next orphan (an unreferenced object). An orphan may be the last copy of its
-   * segment, for example after the node has used another archive for a while, or the manifest has
-   * lost a record. It is therefore deleted only after the segment's recorded object, or else its
-   * local copy, has been verified.
+   * Deletes the next orphan (an archived object that the manifest does not list), but only after
+   * verifying another copy of its segment. The orphan may be the last copy, for example if the node
+   * has used another archive for a while.
    */
   private void resolveNext(Queue<String> orphans, ArchiveAudit audit) {
     while (!orphans.isEmpty() && log.tiering().isRunning()) {
@@ -248,8 +243,7 @@ final class ObjectCleaner {
   }
 
   /**
-   * Makes the manifest refer to an unreferenced object instead of the segment's bad object, unless
-   * the unreferenced object also failed verification.
+   * Replaces a segment's damaged or missing object with an orphan, if the orphan has been verified.
    */
   private void adopt(Segment segment, ArchivedCopy orphan, Throwable failure, Runnable next) {
     Segment current = checker.current(segment);

@@ -8,23 +8,20 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Gives a restored or copied partition its own copies of the archived objects that it still shares
- * with their original owner, if it has no local copy of those segments. The owner deletes the
- * objects when its retention ends, oldest first, so they are copied in that order. Part of the
- * actor {@link TopicPartition}.
+ * Gives a restored or cloned partition its own copies of the archived objects that it still shares
+ * with the original partition. Segments that are on local disk are not copied. Copies the oldest
+ * objects first, because the original partition's retention deletes those first. Part of the actor
+ * {@link TopicPartition}.
  */
 final class ObjectCopier {
   private final PartitionLog log;
   private final NodeArchive archive;
   private final ObjectChecker checker;
   private final Runnable sweepSoon;
-  private Long writing; // attempt ID of the copy that is not yet recorded, or null
-  private long pendingBytes; // this partition's share of the node's statistic
+  private Long writing; // attempt ID of the copy in progress, or null
+  private long pendingBytes; // bytes left to copy, as last reported in the statistics
 
-  /**
-   * Creates a copier; {@code sweepSoon} runs when a copied object may have been left in the archive
-   * without a manifest entry.
-   */
+  /** {@code sweepSoon} schedules the deletion of copied objects that the manifest does not list. */
   ObjectCopier(PartitionLog log, ObjectChecker checker, Runnable sweepSoon) {
     this.log = log;
     this.archive = log.shared.archive();
@@ -40,7 +37,6 @@ final class ObjectCopier {
     return writing != null && writing == attempt;
   }
 
-  /** Starts the next copy, unless one is in progress. */
   void proceed() {
     List<Segment> pending = log.tiering().isRunning() ? pending() : List.of();
     long bytes = pending.stream().mapToLong(Segment::bytes).sum();
@@ -56,7 +52,7 @@ final class ObjectCopier {
     return log.manifest().segments().stream()
         .filter(each -> each.hasObject() && each.archived().owner() != owner)
         .filter(
-            each -> (each.isEvicted() || log.tiering().isLeftOut(each)) && !checker.isLost(each))
+            each -> (each.isEvicted() || log.tiering().isSkipped(each)) && !checker.isLost(each))
         .filter(each -> !log.cleaner().isBeingDeleted(each))
         .toList();
   }
@@ -91,7 +87,7 @@ final class ObjectCopier {
     log.persist(List.of(event), () -> ended(true, true), () -> ended(false, false));
   }
 
-  /** Ends a copy. If {@code continues} is false, the next copy waits for housekeeping. */
+  /** Called when a copy has succeeded or failed. Starts the next copy if {@code continues}. */
   private void ended(boolean isRecorded, boolean continues) {
     writing = null;
     if (!isRecorded) {

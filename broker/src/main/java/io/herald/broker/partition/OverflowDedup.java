@@ -6,6 +6,7 @@ import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Forwarder;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -19,44 +20,34 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Deduplicates across a normal partition and the overflow partition, because a retry may be within
- * the publish limit although the first attempt was not, or the reverse. Every attempt goes to the
- * normal partition that its key selects, which handles one attempt per key at a time:
+ * Deduplicates publishes across a topic's normal partitions and its overflow partition, which
+ * stores the publishes that exceed the rate limit. A publish may be within the limit while its
+ * retry exceeds it, or vice versa. Every attempt therefore goes first to the normal partition that
+ * its deduplication key selects. That partition handles one attempt per key at a time. If it does
+ * not have the key, the next step depends on the attempt's target:
  *
- * <pre>
- *   target       the normal partition, if it lacks the key    the overflow, if it lacks the key
- *   NORMAL       queries the overflow, and then stores it     replies that it is no duplicate
- *   OVERFLOW     forwards it                                  stores it
- * </pre>
+ * <ul>
+ *   <li>NORMAL: it queries the overflow partition, and stores the message if the key is not there.
+ *   <li>OVERFLOW: it forwards the message. The overflow partition stores it if the key is new.
+ * </ul>
  *
- * <p>After a failover of the normal partition, an attempt that the former leader forwarded may
- * arrive after the new leader's query. The overflow therefore remembers each partition's latest
- * epoch, and rejects messages from earlier epochs.
+ * <p>After a normal partition fails over, a message forwarded by its old leader may arrive after a
+ * query from its new leader. The overflow partition therefore rejects outdated leader epochs.
  *
- * <p>These epochs are lost if the overflow fails over too. So whenever one of the two partitions
- * sees that the other has a new leader, it first writes to the store to confirm that it has not
- * been replaced itself. This rules out the case where each partition's former leader talks to the
- * other partition's new leader, because each of the two writes would have to succeed after the
- * other.
+ * <p>The overflow partition forgets the epochs if it fails over too. So when either partition sees
+ * that the other has a new leader, it first confirms its own leadership with a write to the store.
+ * A replaced leader thus never talks to the other partition's new leader.
  *
- * <p>Each partition stores only the keys of the messages that it contains, so no additional state
- * has to be recovered. The memory for an append stays charged to its publisher until the reply
- * arrives. Not thread-safe.
+ * <p>Each partition stores only the keys of its own messages. An append counts against its
+ * publisher's memory until the reply arrives. Not thread-safe.
  */
 final class OverflowDedup {
-  /**
-   * How long an append waits for its normal partition or the overflow partition to become
-   * available; shorter than append-deadline.
-   */
-  static final long WAIT_MILLIS_MAX = 8000;
-
   /**
    * A dummy message that is never stored. A query for a deduplication key is sent as an append, and
    * an append cannot be empty.
    */
   private static final byte[] PLACEHOLDER = placeholder();
 
-  /** The partition that this deduplicator belongs to. */
   interface Partition {
     boolean isOverflow();
 
@@ -70,18 +61,15 @@ final class OverflowDedup {
 
     void store(Append append);
 
-    /** The topic's overflow; null if it is not available now. */
+    /** The topic's overflow partition; null while it is unavailable. */
     ActorRef<PartitionProtocol.Command> overflow();
 
-    /**
-     * The reason why {@link #overflow} will not become available; empty if it is or may become
-     * available.
-     */
+    /** Why the overflow partition will not become available; empty if waiting may help. */
     Optional<String> overflowProblem();
 
     /**
-     * Runs {@code proved} once a write confirms that this node was still the leader after this
-     * call. Otherwise runs {@code failed}, or neither callback.
+     * Writes to the store to confirm that this node is still the leader. Runs {@code proved} if the
+     * write succeeds. If it fails, {@code failed} may run, but that is not guaranteed.
      */
     void proveLeadership(Runnable proved, Runnable failed);
 
@@ -97,10 +85,7 @@ final class OverflowDedup {
     STORING
   }
 
-  /**
-   * Identifies the leader of another partition. {@code actor} is a proxy that is replaced whenever
-   * the route to that partition changes.
-   */
+  /** Identifies another partition's leader. A new leader has a different {@code actor}. */
   private record Counterpart(long epoch, ActorRef<?> actor) {
     static Counterpart senderOf(Append append) {
       return new Counterpart(append.forwarder().epoch(), append.replyTo());
@@ -128,21 +113,15 @@ final class OverflowDedup {
   private final Map<DedupKey, Attempt> newest = new HashMap<>();
   private final Map<Long, Attempt> sent = new LinkedHashMap<>(); // by token
   private final Deque<Attempt> due = new ArrayDeque<>(); // the oldest attempt of each key
-  private final Map<Integer, Long> epochs = new HashMap<>(); // latest, by forwarding partition
+  private final Map<Integer, Long> epochs = new HashMap<>(); // latest leader epoch, by partition
 
-  /**
-   * The leader of each other partition, by index, as known when a write last confirmed that this
-   * node is still the leader.
-   */
+  /** The other partitions' leaders at the time when this node last confirmed its leadership. */
   private final Map<Integer, Counterpart> proved = new HashMap<>();
 
   private boolean isProving;
   private long lastToken;
 
-  /**
-   * Creates an instance. The caller must pass everything that {@code replies} receives to {@link
-   * #replied}.
-   */
+  /** The caller must pass everything that {@code replies} receives to {@link #replied}. */
   OverflowDedup(Partition partition, ActorRef<AppendReply> replies) {
     this.partition = partition;
     this.replies = replies;
@@ -161,7 +140,8 @@ final class OverflowDedup {
       append.reject("partition " + from.partition() + " has a new leader");
       return;
     }
-    Attempt attempt = new Attempt(append, partition.monotonicMillis() + WAIT_MILLIS_MAX);
+    Attempt attempt =
+        new Attempt(append, partition.monotonicMillis() + Timeouts.APPEND_WAIT.toMillis());
     Attempt earlier = newest.put(attempt.key(), attempt);
     if (earlier == null) {
       due.add(attempt);
@@ -171,9 +151,7 @@ final class OverflowDedup {
     }
   }
 
-  /**
-   * Starts the oldest waiting append for each deduplication key, unless a partition is unavailable.
-   */
+  /** Starts the oldest waiting append of each deduplication key, if the partitions are up. */
   void proceed() {
     while (!due.isEmpty()) {
       Attempt attempt = due.removeFirst();
@@ -219,8 +197,9 @@ final class OverflowDedup {
   }
 
   /**
-   * Whether a write to the store has confirmed that this node is still the leader, since it first
-   * saw {@code counterpart} (the other partition's leader). If not, starts such a write.
+   * Whether this node has confirmed that it is still the leader. It must do so again, with a write
+   * to the store, each time the other partition's leader ({@code counterpart}) changes. Starts that
+   * write if necessary.
    */
   private boolean hasProved(int index, Counterpart counterpart) {
     if (counterpart.equals(proved.get(index))) {
@@ -229,7 +208,7 @@ final class OverflowDedup {
     if (!isProving) {
       isProving = true;
       Map<Integer, Counterpart> met = new HashMap<>();
-      if (partition.isOverflow()) { // one write covers all waiting queries
+      if (partition.isOverflow()) { // one write confirms leadership for all waiting queries
         for (Attempt waiting : due) {
           met.put(waiting.append.forwarder().partition(), Counterpart.senderOf(waiting.append));
         }
@@ -295,7 +274,7 @@ final class OverflowDedup {
       }
     } else if (attempt.step == Step.QUERYING
         || (attempt.step == Step.FORWARDING && reply instanceof AppendReply.TopicGone)) {
-      due.add(attempt); // the overflow is moving, and has stored nothing
+      due.add(attempt); // retry: the overflow partition has stored nothing
       partition.retrySoon();
       return;
     } else {

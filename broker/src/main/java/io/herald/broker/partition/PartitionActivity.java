@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 public final class PartitionActivity {
   private record Unused(String topic, long millis) {}
 
-  /** The inputs of {@link IdlePartition#isDue} that rarely change. */
+  /** If any of these changes, every passivated partition is checked for work again. */
   private record Conditions(int clockSteps, StoreSettings settings, int archiveId) {}
 
   private final Map<Passivation, TopicOrPartition> running = new ConcurrentHashMap<>();
@@ -45,7 +45,6 @@ public final class PartitionActivity {
     earliestDueMillis.accumulateAndGet(partition.dueMillis(), Math::min);
   }
 
-  /** Removes and returns a passivated partition. */
   Optional<IdlePartition> take(TopicOrPartition key) {
     withSpace.remove(key);
     return Optional.ofNullable(idle.remove(key));
@@ -75,14 +74,11 @@ public final class PartitionActivity {
     return withSpace.stream().anyMatch(isSelected);
   }
 
-  /** Whether a client has used any partition within this time. */
   public boolean isAnyUsed(Duration within) {
     return running.keySet().stream().anyMatch(each -> each.unusedMillis() < within.toMillis());
   }
 
-  /**
-   * The topics of the selected partitions that may be passivated early, least recently used first.
-   */
+  /** The topics whose selected partitions have been idle this long, least recently used first. */
   public List<TopicName> unused(Duration since, Predicate<TopicOrPartition> isSelected) {
     return running.entrySet().stream()
         .filter(each -> isSelected.test(each.getValue()) && each.getKey().isCandidate(since))
@@ -94,8 +90,8 @@ public final class PartitionActivity {
   }
 
   /**
-   * The passivated partitions that have work to do now. Each call returns them again until they
-   * have started.
+   * The passivated partitions that have work to do now. A partition is returned by every call until
+   * it has been started.
    *
    * @param needsSpace selects the partitions on a disk that has been low on space; empty if there
    *     is no such disk

@@ -10,8 +10,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The state of a channel in its partition, from when the partition learns of it until its data is
- * deleted.
+ * The state of a channel in one partition, from its creation until its data is deleted.
  *
  * <pre>
  * OPENING ──stored──► RUNNING ──► CLOSING ──data deleted──► (removed)
@@ -47,10 +46,7 @@ final class PartitionChannel {
 
   Phase phase = Phase.OPENING;
 
-  /**
-   * Whether the topic has deleted the channel. The channel closes once the deletion is also stored
-   * in the partition's manifest.
-   */
+  /** Whether the channel was deleted. It closes once the partition has stored the deletion. */
   boolean isDeleted;
 
   /** Null unless the channel's actor is running. */
@@ -89,7 +85,6 @@ final class PartitionChannel {
     seekingTo = Math.min(seekingTo, offset);
   }
 
-  /** Called when a seek has succeeded or failed. */
   void seekCompleted() {
     seeks--;
     seekingTo = seeks == 0 ? Long.MAX_VALUE : seekingTo;

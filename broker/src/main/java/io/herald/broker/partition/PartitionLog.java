@@ -75,8 +75,8 @@ import java.util.stream.Stream;
  */
 final class PartitionLog {
   /**
-   * Counts deduplication keys toward the next manifest snapshot. Sealing a segment writes all keys
-   * to the manifest again, and only a snapshot frees the older copies.
+   * When to snapshot the manifest. More deduplication keys mean more frequent snapshots: sealing a
+   * segment writes all keys to the manifest again, and only a snapshot frees the older copies.
    */
   private static final SnapshotSchedule<ManifestEvent, ManifestState> SNAPSHOTS =
       SnapshotSchedule.within(
@@ -84,33 +84,25 @@ final class PartitionLog {
           event ->
               event instanceof ManifestEvent.PublishKeysKept kept ? 4L * kept.keys().size() : 0);
 
-  /**
-   * The maximum number of deferred messages that are tracked individually, for the metrics of
-   * channels that receive them later.
-   */
+  /** Limits the deferred messages that are tracked individually for the channels' metrics. */
   private static final int DEFERRALS_MAX = 32;
 
-  /** The error for publishers while the store is not responding. */
   static final String UNREADABLE = "the message log cannot be read: the store is not responding";
 
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(200), Duration.ofSeconds(5));
 
   /**
-   * With the replicated store, a snapshot is taken after this many events, however small they are.
-   * After a failover, publishers wait while the new leader replays these events, using code that
-   * the JIT has not compiled yet.
+   * With the replicated store, the open segment's state is snapshotted after this many events.
+   * After a failover, publishers must wait while the new leader replays the later events.
    */
   private static final int EVENTS_PER_SNAPSHOT = 500;
 
-  /**
-   * Deduplication keys make a snapshot large, so the snapshot interval grows by one event for each
-   * group of this many keys.
-   */
+  /** The snapshot interval grows by one event per this many deduplication keys in the snapshot. */
   private static final int KEYS_PER_EVENT = 8;
 
   /**
-   * Minimum time between snapshots triggered by the event count, across the node, because writes to
-   * the Raft group wait for a snapshot's fsyncs.
+   * The minimum time between two snapshots of open segments, across all partitions of this node.
+   * Each snapshot needs an fsync, which delays Raft writes.
    */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
 
@@ -128,7 +120,6 @@ final class PartitionLog {
   private final boolean mayHaveStaleTombstone;
   private final boolean isEphemeral;
 
-  /** Whether other nodes can write to the store. */
   private final boolean isShared;
 
   final KeptState<ManifestEvent, ManifestState> manifest;
@@ -144,7 +135,7 @@ final class PartitionLog {
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
   private SegmentPlanner.Rules rules;
-  private TopicSettings topicSettings; // kept so that the rules can be recomputed
+  private TopicSettings topicSettings;
   private StoreSettings nodeSettings;
   private long sealAtBytes;
   private long sealedBytes;
@@ -155,9 +146,9 @@ final class PartitionLog {
   private boolean isUncompressed; // the topic's setting, which is copied to the manifest
 
   private String segmentId; // the persistence ID of the open segment; null after a purge
-  private ActorRef<LogSegment.Write> segmentActor; // null after recovery if there is a writer
+  private ActorRef<LogSegment.Write> segmentActor; // only for recovery, unless writer is null
   private long lastSequenceNr;
-  private long snapshotSequenceNr; // 0 until this run has saved a snapshot of the open segment
+  private long snapshotSequenceNr; // 0 if the open segment has had no snapshot since startup
   private long segmentNumber; // 0 until the first segment has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private MessageBatch writing;
@@ -169,9 +160,9 @@ final class PartitionLog {
   private boolean isUnreadable;
 
   /**
-   * Whether no delayed write, such as one from a former leader, can still reach the open segment.
-   * The replicated store rejects writes from a former leader, so only with Cassandra does each
-   * leader start a new segment.
+   * True if no delayed write, such as one from a former leader, can still reach the open segment.
+   * Cassandra accepts such writes, so with Cassandra each leader starts a new segment. The
+   * replicated store rejects them.
    */
   private boolean isOpenSegmentOurs;
 
@@ -186,7 +177,7 @@ final class PartitionLog {
   private boolean cachedSinceHousekeeping;
   private long writesFrom; // first offset written since the partition was started
   private long latestDueMillis; // latest due time of the messages from writesFrom on
-  private final DeferredAhead deferrals; // the deferred messages from writesFrom on
+  private final DeferredAhead deferrals;
   private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
@@ -281,7 +272,7 @@ final class PartitionLog {
     }
     if (segmentNumber == 0 && !manifest.isWriting()) {
       openSegment();
-    } else if (rollFailed && !manifest.isInDoubt()) { // once the roll's outcome is known
+    } else if (rollFailed && !manifest.isInDoubt()) { // the roll's outcome is now known
       rollFailed = false;
       afterFailedRoll();
     }
@@ -315,8 +306,8 @@ final class PartitionLog {
       return;
     }
     List<ManifestEvent> events = new ArrayList<>();
-    // Derive the first offset from the topic's creation or recovery time, so that offsets
-    // are not reused if a recovery has brought back a deleted topic.
+    // Derive the first offset from the topic's creation or recovery time. If disaster recovery
+    // brings back a deleted topic, its new messages then do not reuse old offsets.
     long base = FirstOffset.of(Math.max(id.incarnation(), topicRecoveredMillis));
     if (state.exists()) {
       base = state.segments().get(state.segments().size() - 1).endOffset();
@@ -330,7 +321,7 @@ final class PartitionLog {
           isOpenSegmentOurs = true;
           startSegment();
         },
-        () -> {}); // retried after recovery
+        () -> {}); // after a failure, manifestReplied() calls this method again
   }
 
   /** Switches to the manifest's open segment; {@link SegmentRecovered} follows. */
@@ -380,8 +371,8 @@ final class PartitionLog {
   }
 
   /**
-   * Whether the recovery that has just ended may have missed files of the open segment. Files that
-   * were put back during this recovery are only picked up by the next recovery.
+   * Whether files of the open segment are missing now, or were missing when its recovery started.
+   * If a file was restored during the recovery, the recovery may not have read it.
    */
   boolean findsOpenSegmentMissing() {
     // An operator who recovers a group from its last replica accepts the loss of any
@@ -394,8 +385,8 @@ final class PartitionLog {
     return writer != null && segmentId != null && writer.lacksFiles(segmentId);
   }
 
-  /** Raises the tail before the first recovery; see {@link SegmentAuditor#findKnownEnd}. */
-  void hasReached(long offset) {
+  /** Sets the tail to an offset that the log is known to have reached, before it is recovered. */
+  void estimateTail(long offset) {
     tail = offset;
   }
 
@@ -446,7 +437,8 @@ final class PartitionLog {
    * Records in the manifest that messages are lost. If some are in the open segment, that segment
    * is sealed first.
    *
-   * @return false if the open segment is busy or has grown, in which case nothing is changed
+   * @return false if nothing was changed, because the open segment is busy or has received more
+   *     messages since the loss was found
    */
   boolean declareLost(List<MessagesLost> losses, Runnable onPersisted, Runnable onFailed) {
     Segment open = manifest.state().openSegment();
@@ -467,7 +459,7 @@ final class PartitionLog {
     if (hasGrown || writing != null || segmentActor != null || manifest.isWriting() || rollFailed) {
       return false;
     }
-    segmentId = null; // cancels the next recovery
+    segmentId = null; // keeps recoverLater() from restarting the segment's actor
     isDown = true;
     List<ManifestEvent> events = rollEvents();
     events.addAll(losses);
@@ -495,8 +487,9 @@ final class PartitionLog {
   }
 
   /**
-   * Whether a new segment must be started, so that readers ignore any delayed writes to the current
-   * segment, and any extra entries that another replica has in it.
+   * Whether to seal the open segment before writing again. Sealing records the segment's end
+   * offset. Readers then ignore anything beyond it, such as a late write from a former leader or
+   * extra entries on another replica.
    */
   private boolean needsOwnSegment() {
     return isRestoring()
@@ -504,8 +497,8 @@ final class PartitionLog {
   }
 
   /**
-   * Whether the log was restored from a backup or a last replica, and has yet to skip the offsets
-   * of the messages that it has lost.
+   * Whether the log was restored from a backup or from a last surviving replica, and has yet to
+   * skip the offsets that the lost messages may have used.
    */
   boolean isRestoring() {
     return !isEphemeral && restoredMillis() > Math.max(id.incarnation(), restores().lastMillis());
@@ -542,10 +535,7 @@ final class PartitionLog {
         : writer.eventBytesMax(id.manifestPersistenceId());
   }
 
-  /**
-   * Applies the memory budget to the deduplication keys; called after keys were added to the
-   * window.
-   */
+  /** Charges the deduplication keys to the memory budget, and evicts some if it is full. */
   void countKeys() {
     if (keyMemory.update(storedKeys())) {
       keysFrom = keyWindow.keptFrom(tail);
@@ -580,7 +570,7 @@ final class PartitionLog {
     return isEphemeral ? cachedFrom() : Math.max(oldestOffset, droppedTo);
   }
 
-  /** The lowest offset from which the log is complete, with nothing missing or being deleted. */
+  /** The first offset after the last segment that is incomplete or is being deleted. */
   long firstKept() {
     long first = tail;
     List<Segment> all = manifest.state().segments();
@@ -590,7 +580,6 @@ final class PartitionLog {
     return first;
   }
 
-  /** The error for a caller whose position has been deleted. */
   BrokerException positionDeleted() {
     return new BrokerException(
         Reason.INVALID,
@@ -622,15 +611,11 @@ final class PartitionLog {
     return isEphemeral ? 0 : sealedBytes + segmentState.bytes();
   }
 
-  /** The number of messages that were ever published to the partition. */
   long publishedCount() {
     return restores().count(manifest.state().firstOffset(), tail);
   }
 
-  /**
-   * The total body size of all messages ever published; too high by roughly the size of any
-   * headers.
-   */
+  /** The total size of the bodies of all messages ever published, plus their estimated headers. */
   long publishedBytes() {
     long frameBytes = manifest.state().everSealedBytes() + segmentState.bytes();
     return Math.max(0, frameBytes - MessageFrame.HEADER_BYTES * publishedCount());
@@ -703,10 +688,7 @@ final class PartitionLog {
         stage, (value, failure) -> new TopicPartition.Resumed(() -> next.accept(value, failure)));
   }
 
-  /**
-   * Whether nothing is in progress, and all state is persisted except {@link #writes} and {@link
-   * #deferrals}.
-   */
+  /** Whether the log has no work in progress, so that the partition may be passivated. */
   boolean isQuiet() {
     return !isEphemeral
         && isWritable()
@@ -717,7 +699,7 @@ final class PartitionLog {
         && !cleaner.isDeleting();
   }
 
-  /** Saves a snapshot if the client that next starts the partition would wait for a long replay. */
+  /** Saves a snapshot before passivation, if restarting would otherwise replay many events. */
   void shortenRecovery() {
     if (writer != null && hasLongReplay()) {
       when(saveSnapshot(), (done, failure) -> {});
@@ -729,10 +711,9 @@ final class PartitionLog {
   }
 
   /**
-   * The write state to preserve during passivation. Without an {@link EventWriter}, this class
-   * cannot save a snapshot, so an open segment with many events is marked to be sealed on
-   * resumption, which keeps later replays short. Starting a new segment on every resumption would
-   * bloat the manifest.
+   * The write state to keep in memory while the partition is passivated. Without an {@link
+   * EventWriter}, this class cannot save a snapshot. An open segment with many events is then
+   * sealed when the partition next starts, so that later starts need not replay those events.
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
@@ -744,7 +725,7 @@ final class PartitionLog {
         isOpenSegmentOurs && (writer != null || !hasLongReplay()));
   }
 
-  /** Continues after a passivation; called before the recovery. */
+  /** Restores the state of a passivated partition. Call it before the log is recovered. */
   void resume(IdlePartition.Writes before) {
     lastWrittenMillis = before.lastWrittenMillis();
     writesFrom = before.writesFrom();
@@ -760,7 +741,6 @@ final class PartitionLog {
     return writing == null;
   }
 
-  /** Whether changes to segments or channels are being stored. */
   boolean isManifestWriting() {
     return manifest.isWriting();
   }
@@ -782,15 +762,11 @@ final class PartitionLog {
     return fits ? sizeRejection(append) : full;
   }
 
-  /** The error for publishers while the open segment is missing. */
   String missingRejection() {
     return "partition " + id + ": " + auditor.describe(manifest.state().openSegment());
   }
 
-  /**
-   * Why this append is too large for the store, or null. A large append is written as a separate
-   * event.
-   */
+  /** Why this append is too large for a single write to the store, or null. */
   private String sizeRejection(PartitionProtocol.Append append) {
     if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
       return null;
@@ -845,22 +821,19 @@ final class PartitionLog {
     return null;
   }
 
-  /**
-   * Handles a failed write. {@link SegmentRecovered} follows when writing may be possible again.
-   */
+  /** Stops writing until the segment has been recovered from the store. */
   void writeFailed(String reason) {
     StoreErrorLog.report(id.segmentPersistenceId(segmentNumber), "could not be written: " + reason);
     recoverLater();
     writing = null;
-    isDown = true; // until the segment has recovered
+    isDown = true;
     isOpenSegmentOurs = false; // an abandoned write may still arrive
   }
 
   /**
    * Moves the tail past the batch that has been stored, and returns that batch.
    *
-   * @param isHeld whether the batch is blocked from delivery; if so, it is not cached, which leaves
-   *     the cache to other partitions
+   * @param isHeld whether no channel may read the batch yet, in which case it is not cached
    */
   MessageBatch written(SegmentState state, boolean isHeld) {
     MessageBatch batch = writing;
@@ -928,8 +901,8 @@ final class PartitionLog {
   }
 
   /**
-   * The events that seal the open segment and open the next. After a loss of unknown size, offsets
-   * skip ahead, so that no message ID is issued twice.
+   * The events that seal the open segment and open the next. If an unknown number of messages was
+   * lost, the new segment starts at a higher offset, so that no message ID is issued twice.
    */
   private List<ManifestEvent> rollEvents() {
     List<ManifestEvent> events = new ArrayList<>(compressionChange());
@@ -978,7 +951,7 @@ final class PartitionLog {
   private void afterFailedRoll() {
     if (manifest.state().openSegment().number() != segmentNumber) {
       nextSegment();
-    } else if (segmentId == null) { // see declareLost
+    } else if (segmentId == null) { // declareLost() cleared the ID, so reopen the segment
       startSegment();
     } else if (needsOwnSegment()) {
       roll();
@@ -987,10 +960,7 @@ final class PartitionLog {
     }
   }
 
-  /**
-   * Locates a message. If it is in memory, the reply also includes up to {@code aheadBytes} of the
-   * following batches.
-   */
+  /** Locates a message. If it is cached, includes up to {@code aheadBytes} of later batches. */
   ReadReply read(long offset, int aheadBytes) {
     if (!lost.isEmpty() && lost.contains(offset)) {
       return new ReadReply.Missing(lost.end(lost.rangeAt(offset)));
@@ -1008,15 +978,15 @@ final class PartitionLog {
     if (isEphemeral) {
       return new ReadReply.Missing(cache.firstOffset(tail));
     }
-    Segment holder = manifest.state().segmentFor(offset);
-    if (offset < holder.baseOffset()) {
-      return new ReadReply.Missing(holder.baseOffset());
+    Segment segment = manifest.state().segmentFor(offset);
+    if (offset < segment.baseOffset()) {
+      return new ReadReply.Missing(segment.baseOffset());
     }
-    Segment known = holder.isOpen() ? closedNow(holder) : holder;
+    Segment known = segment.isOpen() ? closedNow(segment) : segment;
     return locate(known, known.index().floorSequenceNr(offset));
   }
 
-  /** The events of a segment starting at a sequence number. Thread-safe. */
+  /** Tells a reader where to find a segment's events from a sequence number on. Thread-safe. */
   ReadReply.Stored locate(Segment segment, long fromSequenceNr) {
     return new ReadReply.Stored(
         id.segmentPersistenceId(segment.number()),
@@ -1059,7 +1029,7 @@ final class PartitionLog {
         written, segment.baseOffset() >= writesFrom ? Math.min(latestDueMillis, dueMax) : dueMax);
   }
 
-  /** The times at which {@link #outlivedTo} may increase, in epoch milliseconds. */
+  /** The time at which each segment's messages have all expired, in epoch milliseconds. */
   LongStream outlivedMillis(long ttlMillis) {
     SegmentAges ages = ages();
     return manifest.state().segments().stream()
@@ -1075,7 +1045,7 @@ final class PartitionLog {
       return;
     }
     if (!manifest.isWriting() && !compressionChange().isEmpty()) {
-      manifest.persist(compressionChange(), () -> {}, () -> {}); // retried next time
+      manifest.persist(compressionChange(), () -> {}, () -> {}); // housekeep() retries a failure
     }
     tiering.housekeep();
     if (!cachedSinceHousekeeping) {
@@ -1104,7 +1074,9 @@ final class PartitionLog {
     List<String> listed = new ArrayList<>(cursors);
     Stream.concat(manifest.state().segments().stream(), manifest.state().replaced().stream())
         .forEach(each -> listed.add(id.segmentPersistenceId(each.number())));
-    if (isShared && writer != null && hasSiblings(topic)) { // other groups may lose the deletion
+    if (isShared && writer != null && hasSiblings(topic)) {
+      // Write a tombstone (deletion marker), in case the Raft groups of the topic's other
+      // partitions lose the record of this deletion.
       writeTombstone(() -> cleaner.purge(listed, () -> purgeManifest(true, replyTo)));
     } else {
       cleaner.purge(listed, () -> purgeManifest(false, replyTo));
@@ -1115,10 +1087,7 @@ final class PartitionLog {
     return topic.spec().indexes().length > 1;
   }
 
-  /**
-   * Deletes the manifest without waiting for the archived objects to be deleted, so that an archive
-   * outage delays nothing.
-   */
+  /** Deletes the manifest. Does not wait for the archive, which may be down, to delete objects. */
   private void purgeManifest(boolean hasTombstone, ActorRef<Done> replyTo) {
     List<String> own = List.of(id.manifestPersistenceId());
     Runnable reply = () -> replyTo.tell(Done.getInstance());
@@ -1134,7 +1103,7 @@ final class PartitionLog {
       untilStored(
           writer::sync, // make the tombstone durable before deleting archived objects
           () -> {
-            var unused = Tombstones.deleteObjects(shared.archive(), id); // a sweep retries this
+            var unused = Tombstones.deleteObjects(shared.archive(), id); // retried periodically
             cleaner.purge(own, reply);
           });
     }

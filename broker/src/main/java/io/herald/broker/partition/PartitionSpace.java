@@ -7,17 +7,15 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * The space that a partition takes on this node's disk and in the archive. Part of the actor {@link
- * TopicPartition}.
- *
- * <p>Adding up the sizes visits every segment, so it happens at most once a second.
+ * The space that a partition takes on this node's disk and in the archive, measured at most once a
+ * second. Part of the actor {@link TopicPartition}.
  */
 final class PartitionSpace {
   private static final Duration MEASURE_AFTER = Duration.ofSeconds(1);
 
   /**
-   * How many times the sizes are measured again, once a second, while compression is pending. This
-   * covers the minute for which a burst of publishes can postpone compression.
+   * The maximum number of repeated measurements, one per second, while compression is pending. A
+   * burst of publishes can postpone compression by a minute.
    */
   private static final int REPEATS_MAX = 90;
 
@@ -57,10 +55,7 @@ final class PartitionSpace {
             .anyMatch(each -> compression.isPending(log.id.segmentPersistenceId(each.number())));
   }
 
-  /**
-   * The bytes that could be deleted or evicted under disk pressure, as last measured. Compaction
-   * may free more.
-   */
+  /** The bytes that deleting finished segments and archived local copies would free. */
   long reclaimableBytes() {
     return reclaimableBytes;
   }
@@ -69,7 +64,7 @@ final class PartitionSpace {
     return archivedBytes;
   }
 
-  /** Updates the sizes shortly, because segments may have changed. */
+  /** Schedules a new measurement, because segments may have changed. */
   void changed() {
     repeats = 0;
     if (log.manifest() != null && (log.manifest().segments().size() > 1 || sealedBytes > 0)) {

@@ -14,19 +14,17 @@ import java.util.concurrent.atomic.AtomicLong;
  * of the actor {@link TopicPartition}.
  *
  * <p>Each component reports when it next has work, or 0 if it is busy or has state that is not
- * persisted. When the topic queries whether the partition is idle, housekeeping runs first, so that
- * only future deadlines remain.
+ * persisted. Housekeeping runs before they are asked, so that only future deadlines remain.
  */
 final class Passivation {
   private static final long NEVER = Long.MIN_VALUE;
 
-  /** Housekeeping may miss a deadline that passed less than this long ago, because of rounding. */
+  /** A margin for rounding, which can make housekeeping miss a deadline that has just passed. */
   private static final long ROUNDING_MILLIS = 10;
 
-  /** How long a partition is exempt from early passivation after an attempt found it busy. */
+  /** After a partition was found busy, it is not asked to passivate early for this long. */
   private static final long RETRY_NANOS = Duration.ofSeconds(5).toNanos();
 
-  /** The operations of the partition actor that passivation needs. */
   interface Partition {
     /** Whether the partition accepts appends, and has no append or request in progress. */
     boolean isQuiet();
@@ -47,7 +45,7 @@ final class Passivation {
   private final long startedNanos = NodeClock.monotonicNanos();
   private final AtomicLong usedNanos = new AtomicLong(NEVER);
   private volatile long busyNanos = startedNanos - RETRY_NANOS;
-  private long housekeptMillis = NEVER; // last housekeeping by an idle check; reset on use
+  private long housekeptMillis = NEVER; // reset to NEVER when a client uses the partition
   private long commands;
 
   /** Restores the state that was saved when the partition was last passivated, if any. */
@@ -85,7 +83,6 @@ final class Passivation {
     commands++;
   }
 
-  /** Called when a client uses the partition. */
   void used() {
     usedNanos.setRelease(NodeClock.monotonicNanos());
     housekeptMillis = NEVER;
@@ -104,7 +101,10 @@ final class Passivation {
     return stats.channels().values().stream().anyMatch(channel -> channel.clientCount() > 0);
   }
 
-  /** Whether an attempt to passivate the partition is worthwhile. Thread-safe. */
+  /**
+   * Whether the partition has been unused for this long, and has not been found busy in the last
+   * few seconds. Thread-safe.
+   */
   boolean isCandidate(Duration unused) {
     long now = NodeClock.monotonicNanos();
     return !log.id.topic().isEphemeral()
@@ -124,8 +124,8 @@ final class Passivation {
       reply(command, false);
     } else {
       long asked = commands + 1;
-      // Unless this is only a query, treat the partition as busy if it handles another command
-      // before its channels reply, because that command may have given the channels new work.
+      // Do not stop the partition if it handles another command before its channels reply,
+      // because that command may give them new work. A query stops nothing, so it is exempt.
       log.when(
           channels.nextChannelWork(),
           (due, failure) ->

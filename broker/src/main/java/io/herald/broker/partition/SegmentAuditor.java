@@ -45,10 +45,7 @@ final class SegmentAuditor {
     this.log = log;
   }
 
-  /**
-   * Reports that a read found a segment's files missing, and returns the exception for that read.
-   * Thread-safe.
-   */
+  /** Reports that a segment's files are missing, and returns the error to throw. Thread-safe. */
   ArchiveException missing(Segment segment) {
     var unused = lookForReturnedFiles(segment);
     suspects.add(segment.number());
@@ -59,7 +56,7 @@ final class SegmentAuditor {
     return new ArchiveException(ArchiveException.Kind.LOCAL, problem);
   }
 
-  /** Lets the store find files that were put back; true if there are any. Thread-safe. */
+  /** Makes the store look for files that an operator restored; true if it finds any. */
   CompletableFuture<Boolean> lookForReturnedFiles(Segment segment) {
     String id = log.id.segmentPersistenceId(segment.number());
     return log.shared
@@ -70,8 +67,8 @@ final class SegmentAuditor {
 
   /** Says which messages are missing, and what the operator can do. */
   String describe(Segment segment) {
-    return ("%s, which starts at offset %d, is missing from the store, or a part of it is. Put it"
-            + " back, or give up on its messages with: herald topic skip-lost %s")
+    return ("%s, which starts at offset %d, is wholly or partly missing from the store."
+            + " Restore its files, or skip its messages with: herald topic skip-lost %s")
         .formatted(
             log.id.segmentPersistenceId(segment.number()), segment.baseOffset(), log.id.topic());
   }
@@ -80,14 +77,13 @@ final class SegmentAuditor {
     Incident.DISK_DAMAGE.report();
     lines = lines == null ? new LogLimit(Duration.ofMinutes(1)) : lines;
     if (lines.allows(NodeClock.monotonicNanos())) {
-      LOG.error("partition {}: {}. Channels that need them wait", log.id, problem);
+      LOG.error("partition {}: {}. Channels that need these messages are blocked", log.id, problem);
     }
   }
 
   /**
-   * Checks the segments that a read has found incomplete, and then the other segments until the
-   * time limit. Fails if the store cannot be read, because a read error does not prove that a
-   * segment is missing.
+   * Looks for missing segments until the time limit, starting with those that have failed a read.
+   * Fails on an I/O error, which does not prove that a segment is missing.
    */
   CompletionStage<List<MissingSegment>> audit(HistoryReader history, Duration limit) {
     List<Segment> segments =
@@ -111,8 +107,8 @@ final class SegmentAuditor {
   }
 
   /**
-   * Whether the audit includes the open segment. Skipping lost messages requires sealing it on
-   * demand, which is not possible with Cassandra, where an actor writes the segment.
+   * Whether to check the open segment too. Lost messages can be skipped only after their segment is
+   * sealed, and with Cassandra a segment cannot be sealed on demand.
    */
   private boolean mayCheckOpen(Segment open) {
     return log.isOpenSegmentMissing()
@@ -140,10 +136,7 @@ final class SegmentAuditor {
       awaitReturnedFiles(segments.next());
     }
 
-    /**
-     * Waits until the store has picked up any files that were put back. Otherwise they would count
-     * as missing, and their messages could be skipped.
-     */
+    /** Waits until the store has loaded any files that an operator restored, then checks them. */
     private void awaitReturnedFiles(Segment segment) {
       log.when(
           lookForReturnedFiles(segment),
@@ -194,7 +187,7 @@ final class SegmentAuditor {
 
   /**
    * Estimates the end of the log while the open segment's files are missing, as the highest offset
-   * in the manifest and the channels' cursors. With a lower end offset, the channels would rewind.
+   * in the manifest and the channels' cursors. A lower estimate would make the channels rewind.
    */
   void findKnownEnd(LongConsumer then) {
     ManifestState manifest = log.manifest();

@@ -14,15 +14,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.LongConsumer;
 
-/**
- * Asks {@link SegmentPlanner} for a plan and carries it out, through {@link PartitionLog}, {@link
- * Tiering}, {@link Compaction} and {@link LogCleaner}. Part of the actor {@link TopicPartition}.
- */
+/** Carries out the plans of {@link SegmentPlanner}. Part of the actor {@link TopicPartition}. */
 final class SegmentLifecycle {
-  /**
-   * Minimum time between retention checks triggered by publishes to a full partition, unless a
-   * check makes progress.
-   */
+  /** After a full partition fails to free space, it waits this long before trying again. */
   private static final long FULL_CHECK_MILLIS = 100;
 
   private final PartitionLog log;
@@ -40,15 +34,12 @@ final class SegmentLifecycle {
     this.compaction = new Compaction(log, channels, history);
   }
 
-  /**
-   * Called once the channels have started. Before that, all messages would appear to be finished.
-   */
+  /** Call this only once the channels have started, or all messages would appear finished. */
   void start() {
     isRunning = !log.id.topic().isEphemeral();
     log.tiering().start(() -> transfer(plan(DiskPressure.NONE, Optional.empty())));
   }
 
-  /** Called when the partition is deleted or handed off. */
   void stop() {
     isRunning = false;
     log.tiering().stop();
@@ -74,10 +65,7 @@ final class SegmentLifecycle {
         log.shared.reserve().copyBytesMax(log.key));
   }
 
-  /**
-   * The next time that there is work, given that housekeeping last ran at {@code housekeptMillis};
-   * see {@link Passivation}.
-   */
+  /** When a segment next needs attention, in epoch milliseconds; 0 if there is work to do now. */
   long nextWorkMillis(long housekeptMillis) {
     Plan plan = plan(DiskPressure.NONE, Optional.empty());
     boolean hasWork =
@@ -99,9 +87,7 @@ final class SegmentLifecycle {
             .reduce(log.tiering().nextWorkMillis(), Math::min);
   }
 
-  /**
-   * Whether the partition could free enough space under {@link DiskPressure} to justify running it.
-   */
+  /** Whether it is worth loading this partition to free space when the disk is nearly full. */
   boolean canFreeSpace() {
     if (log.storedBytes() < log.shared.reserve().negligibleBytes(log.shared.activity().count())) {
       return false;
@@ -179,12 +165,12 @@ final class SegmentLifecycle {
     nextFullCheckMillis = NodeClock.monotonicMillis() + FULL_CHECK_MILLIS;
   }
 
-  /** Whether a full partition may have space shortly; sealing a segment is the first step. */
+  /** Whether a segment is being sealed, deleted or compacted, which may free space shortly. */
   boolean isFreeingSpace() {
     return log.isDown() || log.cleaner().isDeleting() || compaction.isBusy();
   }
 
-  /** Carries out the plan for the given disk pressure, and then reports the result. */
+  /** Frees space because the disk is low, and reports the result to the {@link DiskKeeper}. */
   void relieve(DiskKeeper.DiskLow low) {
     Plan plan = plan(low.pressure(), Optional.empty());
     boolean isEviction = low.pressure().step() == Step.EVICT;
@@ -192,7 +178,7 @@ final class SegmentLifecycle {
         plan.compact()
             .map(first -> List.of(first.segment()))
             .orElse(isEviction ? plan.evict() : plan.delete());
-    double diskShare = // compression ratio, to convert freed bytes to disk bytes
+    double diskShare = // size on disk divided by uncompressed size
         (double) affected.stream().mapToLong(space::diskBytesOf).sum()
             / Math.max(1, SegmentPlanner.bytes(affected));
     LongConsumer report =

@@ -1,6 +1,5 @@
 package io.herald.broker.partition;
 
-import io.herald.broker.capacity.DiskKeeper;
 import io.herald.broker.capacity.DiskPressure;
 import io.herald.broker.capacity.DiskPressure.Reclaimable;
 import io.herald.broker.capacity.DiskPressure.Step;
@@ -30,16 +29,10 @@ import java.util.stream.Stream;
  * </ol>
  */
 final class SegmentPlanner {
-  /**
-   * The maximum number of segments that a partition offers to {@link DiskKeeper} for eviction or
-   * deletion in one round.
-   */
+  /** The most segments that a partition reports as reclaimable at once when disk space is low. */
   private static final int RECLAIMABLE_MAX = 1024;
 
-  /**
-   * The minimum size for sealing a segment with unfinished messages under disk pressure, because
-   * many tiny segments would waste heap.
-   */
+  /** The minimum size for sealing a segment early to free disk space. Tiny segments waste heap. */
   private static final long SEALED_EARLY_FROM_BYTES = 1 << 20;
 
   private static final int SEGMENTS_PER_LIMIT = 4;
@@ -73,11 +66,12 @@ final class SegmentPlanner {
   record Cursors(long finishedTo, Optional<Needs> needs) {}
 
   /**
-   * The unfinished messages. Channels know how many they need, but only the log has their sizes.
+   * The messages that channels still need. Channels can count these messages, but do not know their
+   * sizes.
    *
    * @param readTo all messages at or after this offset are needed
-   * @param count the number of needed messages in a segment below that offset
-   * @param measured earlier results of {@link Compact.Kind#MEASURE}, by segment number
+   * @param count returns the number of needed messages in a segment below {@code readTo}
+   * @param measured the sizes of the needed messages, by segment number, where already measured
    */
   record Needs(long readTo, ToLongFunction<Segment> count, Map<Long, Usage> measured) {}
 
@@ -131,10 +125,10 @@ final class SegmentPlanner {
   /**
    * The actions to take now. All lists are ordered oldest first.
    *
-   * @param evict the segments whose local copies are to be deleted, after their objects are
-   *     verified
+   * @param evict the archived segments whose local copies are to be deleted
    * @param dropTo with {@code when-full=drop-oldest}, channels must skip to this offset; 0 = none
-   * @param reclaimable at {@link Step#LOW}, what a higher pressure would free
+   * @param reclaimable the space that could be freed if the disk fills up further; empty unless the
+   *     disk pressure is {@link Step#LOW}
    */
   record Plan(
       boolean seals,
@@ -199,8 +193,8 @@ final class SegmentPlanner {
     if (!segment.isArchived() && !segment.archived().loss().events().isEmpty()) {
       return; // a segment with lost messages cannot be uploaded
     }
-    // A restored segment is uploaded again while a local copy exists, because the
-    // original owner of its object may delete that object.
+    // After a restore from a backup, a segment's archived object may belong to another
+    // cluster. That cluster may delete the object, so upload the segment again.
     if (!segment.isArchived() || segment.archived().owner() != archive.owner()) {
       unarchived.add(segment);
     } else if (archive.canEvict() && !archive.isSkipped().test(segment)) {
@@ -208,18 +202,14 @@ final class SegmentPlanner {
     }
   }
 
-  /**
-   * Plans the next actions. Under disk pressure, the plan contains only uploads and the actions of
-   * the pressure's step.
-   */
+  /** Plans the next actions. Under disk pressure, it plans only uploads and freeing space. */
   static Plan plan(Log log, Cursors cursors, Rules rules, DiskPressure pressure, Archive archive) {
     SegmentPlanner planner = new SegmentPlanner(log, cursors, rules, archive);
     return pressure.step() == Step.NONE ? planner.routine() : planner.under(pressure);
   }
 
   /**
-   * The times at which the routine plan may change purely because time passes, in epoch
-   * milliseconds.
+   * The times at which a segment's age may change the plan, in epoch milliseconds.
    *
    * @param expiry maps a start time and a maximum age to the time of expiry
    */
@@ -262,9 +252,9 @@ final class SegmentPlanner {
   }
 
   /**
-   * The oldest segments whose retention has ended, whether finished or not. A compacted segment
-   * with unfinished messages will probably stay, so the search continues past it and does not count
-   * its bytes as freed.
+   * The oldest segments that exceed the retention age or size, even if channels still need them. A
+   * compacted segment with unfinished messages is unlikely to be deleted, so it keeps counting
+   * toward the size limit.
    */
   private List<Segment> due() {
     List<Segment> due = new ArrayList<>();
@@ -355,9 +345,9 @@ final class SegmentPlanner {
   }
 
   /**
-   * The disk pressure at which each finished local segment is deleted. Deleting a segment also
-   * deletes all older segments, including their archived history. From the first archived segment
-   * on, deletion is therefore the last resort, used only if nothing can be evicted.
+   * Decides at which level of disk pressure each finished local segment is deleted. Deleting a
+   * segment also deletes all older segments, even from the archive. The oldest archived segment and
+   * all newer segments are therefore deleted only as a last resort.
    */
   private List<Deletion> deletions() {
     List<Deletion> deletions = new ArrayList<>();
@@ -381,8 +371,7 @@ final class SegmentPlanner {
   }
 
   /**
-   * The segments that may be compacted at this step of disk pressure. Archived segments, whose
-   * history would be lost, are compacted only at the last-resort step.
+   * The segments to compact to free disk space. Archived ones are compacted only as a last resort.
    */
   private List<Segment> compactable(Step step, List<Deletion> deletions) {
     if (step == Step.COMPACT && bytes(finished) == 0) {
@@ -415,8 +404,8 @@ final class SegmentPlanner {
   }
 
   /**
-   * Picks a compaction for a full partition. During an archive outage, an evicted segment must not
-   * block the compaction of later local segments.
+   * Picks a compaction for a full partition. During an archive outage, local segments are tried
+   * first, so that they do not wait for older segments that exist only in the archive.
    */
   private Optional<Compact> compactWhenFull() {
     boolean isCutOff = !archive.canEvict() && unfinished.stream().anyMatch(Segment::isEvicted);
@@ -425,9 +414,9 @@ final class SegmentPlanner {
   }
 
   /**
-   * Picks the next compaction. Already compacted segments are evaluated individually. The others
-   * are rewritten oldest first, to keep as much history as possible, so the oldest segment may be
-   * rewritten only because later segments will free enough space.
+   * Picks the next compaction. Segments that are already compacted are considered one by one.
+   * Uncompacted segments are rewritten oldest first, so that the replayable history has no gaps. An
+   * old segment may thus be rewritten only because a newer one would free enough space.
    */
   private Optional<Compact> inOrder(List<Segment> segments, int freedOneIn) {
     List<Segment> complete = segments.stream().filter(each -> !each.isCompacted()).toList();
@@ -443,8 +432,8 @@ final class SegmentPlanner {
   }
 
   /**
-   * Looks for the fewest leading segments whose compaction would free at least {@code 1/freedOneIn}
-   * of their bytes, and returns the next step toward compacting them.
+   * Finds the shortest prefix of {@code segments} that compaction would shrink by at least {@code
+   * 1/freedOneIn} of its size. Returns the next step in compacting that prefix.
    */
   private Optional<Compact> firstOf(List<Segment> segments, int freedOneIn) {
     if (cursors.needs().isEmpty()) {
@@ -472,20 +461,16 @@ final class SegmentPlanner {
     return Optional.empty();
   }
 
-  /** A lower bound for the size of the needed messages, and whether it is exact. */
   private record Bounds(long least, boolean isExact) {}
 
-  /**
-   * Estimates the size of a segment's needed messages, so that the segment is only measured again
-   * if the result could change the plan.
-   */
+  /** A lower bound on the size of a segment's needed messages. Does not read the segment. */
   private static Bounds bounds(Segment segment, Needs needs) {
     long count = needs.count().applyAsLong(segment);
     if (count == 0 || count >= segment.messageCount()) {
       return new Bounds(count == 0 ? 0 : segment.bytes(), true);
     }
     Usage usage = needs.measured().get(segment.number());
-    if (usage == null || count > usage.count()) { // a higher count means a rewind
+    if (usage == null || count > usage.count()) { // a higher count means that a channel has rewound
       return new Bounds(0, false);
     }
     long since = usage.count() - count;

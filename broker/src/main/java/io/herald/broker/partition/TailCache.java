@@ -11,10 +11,7 @@ import java.util.List;
  * quarters full, the remainder is reserved for the newest batch of each partition.
  */
 final class TailCache {
-  /**
-   * An ephemeral topic keeps its newest batch regardless of the budget if the batch is at most this
-   * large.
-   */
+  /** An ephemeral topic caches a newest batch of up to this size even if the budget is exceeded. */
   private static final int ONLY_COPY_BYTES = 1 << 10;
 
   private final HeapBudget budget;
@@ -24,7 +21,7 @@ final class TailCache {
   private final boolean isOnlyCopy; // true for an ephemeral topic, which has no disk copy
   private long bytes;
   private long messages;
-  private long uncharged; // bytes not yet charged to the budget; usually nets to zero
+  private long uncharged; // bytes not yet charged to the budget
 
   TailCache(HeapBudget budget, long messagesMax, boolean isOnlyCopy) {
     this.budget = budget;
@@ -52,9 +49,8 @@ final class TailCache {
   }
 
   /**
-   * Whether the node's cache budget is so full that this cache must evict older batches. An idle
-   * cache does not shrink when other caches need the memory, so a cache may exceed the budget only
-   * by its topic's guaranteed minimum.
+   * Whether this cache must evict its older batches, because the node's cache budget is three
+   * quarters full and the topic uses more than its guaranteed minimum.
    */
   private boolean isBudgetLow() {
     long all = budget.bytes() + uncharged;
@@ -67,8 +63,8 @@ final class TailCache {
   }
 
   /**
-   * The batch that contains {@code offset} and those that follow it without a gap, with up to
-   * {@code aheadBytes} bytes; empty if the offset is not in the cache.
+   * The cached batch that contains this offset, followed by up to {@code aheadBytes} of later
+   * batches. Empty if the offset is not cached.
    */
   List<MessageBatch> find(long offset, int aheadBytes) {
     int at = indexOf(offset);

@@ -20,8 +20,7 @@ import java.util.function.LongConsumer;
 
 /**
  * Uploads a partition's sealed segments to the archive, and evicts their local copies, as planned
- * by {@link SegmentPlanner}. Part of the actor {@link TopicPartition}, so only the leader does
- * this.
+ * by {@link SegmentPlanner}. Part of the actor {@link TopicPartition}.
  *
  * <pre>
  * sealed ─upload─► (orphan) ─SegmentArchived─► archived ─verify─► ─purge─► ─SegmentEvicted─► evicted
@@ -38,10 +37,7 @@ final class Tiering {
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(250), Duration.ofSeconds(15));
 
-  /**
-   * How long to skip a segment that cannot be read locally, so that it does not block later
-   * segments.
-   */
+  /** How long an unreadable segment is skipped, so that it does not block later uploads. */
   private static final long DAMAGED_RETRY_MILLIS = 60_000;
 
   private final PartitionLog log;
@@ -49,20 +45,17 @@ final class Tiering {
   private final ObjectCleaner objects;
   private final ObjectChecker checker;
 
-  /**
-   * Upload attempt IDs by segment number. An entry remains until its manifest write has succeeded
-   * or failed.
-   */
+  /** The IDs of the uploads that are not yet recorded in the manifest, by segment number. */
   private final Map<Long, Long> uploading = new HashMap<>();
 
   private final Set<Long> evicting = new HashSet<>();
-  private final Set<Long> recordedLate = new HashSet<>(); // archived while being deleted
+  private final Set<Long> recordedLate = new HashSet<>(); // segments archived during deletion
   private final Set<Long> damaged = new HashSet<>();
   private Runnable replan; // null until started
   private boolean isRunning;
   private boolean isBackingOff;
   private int retries; // since the last successful upload
-  private long pendingBytes; // this partition's share of the node's statistic
+  private long pendingBytes; // bytes left to upload, as last added to the node's statistics
 
   Tiering(PartitionLog log) {
     this.log = log;
@@ -71,10 +64,7 @@ final class Tiering {
     this.checker = objects.checker;
   }
 
-  /**
-   * Called once the log has been recovered; {@code onChange} runs whenever more uploads or
-   * evictions may be possible.
-   */
+  /** Starts after recovery; {@code onChange} runs whenever more transfers may be possible. */
   void start(Runnable onChange) {
     replan = onChange;
     isRunning = archive.isConfigured() && !log.id.topic().isEphemeral();
@@ -82,7 +72,6 @@ final class Tiering {
     proceed();
   }
 
-  /** Called when the partition is deleted, handed off or stopped. */
   void stop() {
     isRunning = false;
     objects.stop();
@@ -94,7 +83,7 @@ final class Tiering {
   }
 
   /** Whether a segment is temporarily skipped, because its upload or eviction has failed. */
-  boolean isLeftOut(Segment segment) {
+  boolean isSkipped(Segment segment) {
     return damaged.contains(segment.number());
   }
 
@@ -103,8 +92,9 @@ final class Tiering {
   }
 
   /**
-   * See {@link Passivation}. A partition with blocked evictions keeps running, because no event
-   * signals when they become possible again.
+   * The time at which archiving next has work, in epoch milliseconds. Returns 0 (now) while
+   * eviction is blocked. This keeps the partition running, because nothing would wake it up when
+   * eviction becomes possible.
    */
   long nextWorkMillis() {
     if (!isRunning || log.manifest().everSealedBytes() == 0) {
@@ -151,7 +141,6 @@ final class Tiering {
         : SegmentPlanner.Archive.NONE;
   }
 
-  /** Starts uploading these segments in order, up to the concurrency limit. */
   void upload(List<Segment> pending) {
     countPending(SegmentPlanner.bytes(pending));
     for (Segment next : pending) {
@@ -217,14 +206,14 @@ final class Tiering {
       objects.sweepSoon();
     } else if (archive.uploadFailed(log.id, failure) == Kind.LOCAL) {
       var unused = log.auditor.lookForReturnedFiles(segment);
-      leaveOut(segment);
+      skipForNow(segment);
     } else {
       backOff();
     }
     proceed();
   }
 
-  private void leaveOut(Segment segment) {
+  private void skipForNow(Segment segment) {
     damaged.add(segment.number());
     after(DAMAGED_RETRY_MILLIS, () -> damaged.remove(segment.number()));
   }
@@ -248,7 +237,7 @@ final class Tiering {
   }
 
   /**
-   * Evicts the first {@code EVICTIONS_MAX} of these segments.
+   * Deletes the local copies of up to {@code EVICTIONS_MAX} of these archived segments.
    *
    * @param freed receives their uncompressed size once they are deleted; 0 after a failure
    */
@@ -282,16 +271,13 @@ final class Tiering {
         });
   }
 
-  /**
-   * Deletes the segment's local copy if its archived object was verified. Otherwise, the next
-   * housekeeping run retries.
-   */
+  /** Deletes the segment's local copy if its archived object has passed verification. */
   private void checked(Segment segment, Verdict verdict, LongConsumer freed) {
     if (verdict == Verdict.EVICT) {
       purge(segment, freed);
       return;
     } else if (verdict == Verdict.DAMAGED) {
-      leaveOut(segment);
+      skipForNow(segment);
     }
     evicting.remove(segment.number());
     freed.accept(0);

@@ -71,7 +71,7 @@ public record TopicContext(
     return settings.get().store();
   }
 
-  /** Selects the event loop of a topic or its gateway. */
+  /** Selects the event loop on which a topic's actor, or this node's gateway to it, runs. */
   public Props propsOf(TopicName topic) {
     return propsOf(topic, 0);
   }

@@ -10,25 +10,17 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/**
- * Receives notifications about the topics and channels on this node, so that it can announce them
- * to other nodes.
- */
+/** Is notified of this node's topics and channels, so that it can announce them to other nodes. */
 public interface TopicListener {
   /** Called when a topic starts to accept publishes. */
   default void topicOpened(TopicName topic) {}
 
-  /**
-   * A counter that starts at 0 and increases whenever the registry changes. Read for each stored
-   * batch.
-   */
+  /** Supplies the number of changes to the lookup registry. It is read for each stored batch. */
   default LongSupplier registryVersion() {
     return () -> 0;
   }
 
-  /**
-   * Called when a partition has stored its first batch, or the first since the registry changed.
-   */
+  /** Called when a partition stores its first batch, and again after each registry change. */
   default void published(TopicName topic, Supplier<Set<ChannelName>> channels) {}
 
   default void topicDeleted(TopicName topic) {}
@@ -36,33 +28,27 @@ public interface TopicListener {
   /** Called when an ephemeral topic no longer runs on this node. */
   default void topicLeft(TopicName topic) {}
 
-  /**
-   * With a shared store, called with the stored topics that this node leads, before their state is
-   * loaded.
-   */
+  /** With a shared store, called with the topics that this node leads, before they are loaded. */
   default void topicsFound(List<TopicName> topics) {}
 
-  /**
-   * With a shared store, called when a topic's leader has loaded or changed the topic's partition
-   * layout.
-   */
+  /** Called when a topic's partition layout is loaded or changed. Only for shared stores. */
   default void topicDefined(TopicName topic, TopicSpec spec) {}
 
-  /** With a shared store, called when a topic's leader finds that the topic does not exist. */
+  /** Called when a shard's leader finds that a topic does not exist. Only for shared stores. */
   default void topicAbsent(TopicName topic) {}
 
-  /** Called for a topic of a recovered shard, with the complete set of its durable channels. */
+  /** Called with all durable channels of a topic whose shard went through disaster recovery. */
   default void topicRecovered(TopicName topic, Set<ChannelName> channels) {}
 
   /**
-   * The topics of a shared store that any node has announced. The value is {@link
-   * TopicSpec#UNSPECIFIED} if only the name was announced.
+   * With a shared store, returns the topics that the cluster's nodes have announced. A topic maps
+   * to {@link TopicSpec#UNSPECIFIED} if only its name was announced.
    */
   default Map<TopicName, TopicSpec> announcedTopics() {
     return Map.of();
   }
 
-  /** One of the {@link #announcedTopics}; empty if its partitions are not known. */
+  /** The partitions of a topic, as any node has announced them; empty if they are not known. */
   default Optional<TopicSpec> announcedSpec(TopicName topic) {
     return Optional.empty();
   }

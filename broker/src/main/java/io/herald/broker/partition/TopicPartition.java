@@ -60,6 +60,7 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
@@ -85,10 +86,9 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * One partition of a topic. It accepts messages, stores them, and passes them to its channels.
- * While a batch is being written, it collects further messages, so batches grow under load. It
- * works with connections (which append), {@link PartitionLog} (which stores), {@link Channel}
- * (which delivers) and {@code PartitionEntity}, its parent.
+ * One partition of a topic. It accepts appends from connections, stores them in its {@link
+ * PartitionLog}, and passes them to each {@link Channel}. While a batch is being written, it
+ * collects further messages, so batches grow under load. Its parent is {@code PartitionEntity}.
  *
  * <p>The manifest and the segments survive a restart; everything else is rebuilt from them.
  */
@@ -98,20 +98,16 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   record ChannelStopped(ChannelName channel) implements Command {}
 
   /**
-   * The stored state of the open segment; sent first, and again after a failure.
+   * The stored state of the open segment; sent at startup, and again after a failed write.
    *
-   * @param lastSequenceNr sequence number of the newest event, even if that event is no longer
-   *     readable
+   * @param lastSequenceNr sequence number of the newest event, even if it is unreadable
    */
   record SegmentRecovered(SegmentState state, long lastSequenceNr) implements Command {}
 
   /** The batch is durable. */
   record SegmentWritten(SegmentState state) implements Command {}
 
-  /**
-   * It is unknown whether the batch is stored. {@link SegmentRecovered} follows when writing is
-   * possible again.
-   */
+  /** The batch may or may not be stored. {@link SegmentRecovered} follows when writes resume. */
   record SegmentWriteFailed(String reason) implements Command {}
 
   /** Sent after each failed attempt to read the segment, until {@link SegmentRecovered} is sent. */
@@ -123,7 +119,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
   private record ManifestReplied(EventKeeper.Reply<ManifestState> reply) implements Command {}
 
-  /** Resumes a request that was waiting. */
+  /** Runs a callback on the partition's actor. */
   record Resumed(Runnable next) implements Command {}
 
   enum Housekeeping implements Command {
@@ -145,7 +141,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   }
 
   private enum Phase {
-    /** Stores messages, as soon as the log has been read. */
+    /** The partition stores messages, once it has recovered its log. */
     ACTIVE,
     /** The partition is being handed off or passivated; the current write is completing. */
     LEAVING,
@@ -153,16 +149,12 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     DELETING
   }
 
-  /**
-   * Maximum time that appends wait for a full partition to free space; shorter than the
-   * append-deadline setting.
-   */
-  private static final Duration FULL_WAIT = Duration.ofSeconds(8);
-
   /** How often a write that waits for compression or uploads is retried. */
   private static final Duration ROOM_RETRY = Duration.ofMillis(50);
 
-  /** How long the skip-lost command waits for a chance to seal the open segment. */
+  /**
+   * {@code herald topic skip-lost} must seal the segment, and waits this long for a write pause.
+   */
   private static final Duration SEAL_WAIT = Duration.ofSeconds(5);
 
   private static final Duration DEDUP_RETRY_DELAY = Duration.ofMillis(20);
@@ -185,7 +177,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final ActorRef<TopicProtocol.Command> topic;
   private OverflowDedup overflowDedup; // null until an append needs it
   private boolean isReady;
-  private boolean isTailEstimated; // channels were started while the open segment was missing
+  private boolean isTailEstimated; // the channels started while the newest segment was missing
   private boolean isCollecting;
   private boolean isWaitingForRoom;
   private boolean waitsForSpace; // appends wait for a full partition to free space
@@ -243,7 +235,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   /**
    * Creates the actor.
    *
-   * @param state the state of the topic
    * @param leaderEpoch stored messages are acknowledged only while this is valid
    * @param topic is notified when the partition accepts publishes
    */
@@ -319,7 +310,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       rejectIfUnreadable(unreadable.reason());
     } else if (command instanceof ManifestReplied replied) {
       onManifestReplied(replied.reply());
-    } else if (command instanceof Subscribe subscribe) {
+    } else {
+      executeRequest(command);
+    }
+  }
+
+  private void executeRequest(Command command) {
+    if (command instanceof Subscribe subscribe) {
       passivation.used();
       channels.subscribe(subscribe.channel(), subscribe.consumer());
     } else if (command instanceof Converge converge) {
@@ -335,7 +332,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       requests.handle(ask);
     } else if (command instanceof Resumed resumed) {
       resumed.next().run();
-    } else if (command == FullTimeout.INSTANCE) {
+    } else {
+      executeMaintenance(command);
+    }
+  }
+
+  private void executeMaintenance(Command command) {
+    if (command == FullTimeout.INSTANCE) {
       resumeIfFreed(true);
     } else if (command == Housekeeping.INSTANCE) {
       onHousekeeping(() -> {});
@@ -347,8 +350,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       lifecycle.relieve(low);
     } else if (command == DiskKeeper.DiskChecked.INSTANCE) {
       onDiskChecked();
-    } else if (command instanceof HandOff handOver) {
-      onHandOff(() -> handOver.replyTo().tell(Done.getInstance()));
+    } else if (command instanceof HandOff handOff) {
+      onHandOff(() -> handOff.replyTo().tell(Done.getInstance()));
     } else if (command == ChannelsMoved.INSTANCE) {
       onChannelsMoved();
     } else if (command instanceof Delete delete) {
@@ -383,7 +386,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       rejection = lifecycle.rejectionWhenFull();
       if (rejection != null && lifecycle.isFreeingSpace()) {
         waitsForSpace = true;
-        timers.startSingleTimer(FullTimeout.INSTANCE, FULL_WAIT);
+        timers.startSingleTimer(FullTimeout.INSTANCE, Timeouts.APPEND_WAIT);
         rejection = null;
       }
       rejection = append.isRedriven() ? null : rejection;
@@ -449,9 +452,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /**
-   * Whether the disk has space for the next batch; if not, the batch is written or rejected later.
-   */
+  /** Whether the disk has space for the next batch. If not, arranges for another attempt. */
   private boolean hasRoom() {
     if (isEphemeral || isWaitingForRoom) {
       return !isWaitingForRoom;
@@ -512,7 +513,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     if (!isReady && log.findsOpenSegmentMissing()) {
       log.auditor.findKnownEnd(
           offset -> {
-            log.hasReached(offset);
+            log.estimateTail(offset);
             resume(segment);
           });
     } else {
@@ -527,7 +528,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       reject(log.missingRejection());
     } else if (isTailEstimated && !log.isRestoring()) {
       isTailEstimated = false;
-      channels.restartAll(); // so that they see the real tail, or the skipped offsets
+      channels.restartAll(); // they started with an estimate of the log's end
     }
     recoverKeys();
     if (!isReady && (isTailEstimated || !log.isRestoring())) {
@@ -559,13 +560,13 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     OffsetRanges lostBefore = log.lost();
     log.manifestReplied(reply);
     if (!log.lost().isEmpty() && !log.lost().without(lostBefore).isEmpty()) {
-      channels.skipLost(); // also if a write that had seemed to fail recorded the loss
+      channels.skipLost(); // a write that was reported as failed may have recorded the loss
     }
     space.changed();
     if (reply instanceof EventKeeper.Unreadable<ManifestState> unreadable) {
       rejectIfUnreadable(unreadable.reason());
     } else if (reply instanceof EventKeeper.PersistFailed && log.isDown() && log.isShared()) {
-      reject("the message log cannot be written"); // instead of letting appends wait
+      reject("the message log cannot be written");
     }
     if (reply.isFailure() && channels.isHoldPending() && phase == Phase.ACTIVE) {
       stats.add(REJECTED, appends.rejectUnless("the message log cannot be written", any -> false));
@@ -610,10 +611,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     stats.add(REJECTED, appends.reject(reason));
   }
 
-  /**
-   * Rejects waiting publishes while the store cannot be read, because they could wait a very long
-   * time.
-   */
+  /** Rejects the waiting publishes if the store is unreadable, because an outage may last long. */
   private void rejectIfUnreadable(String reason) {
     if (!isReady) {
       topic.tell(new TopicProtocol.PartitionUnreadable(reason));
@@ -656,10 +654,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /**
-   * Completes the handoff after the channels have moved, unless the topic was deleted in the
-   * meantime.
-   */
   private void onChannelsMoved() {
     if (phase == Phase.MOVING) {
       appends.redirect();
@@ -677,7 +671,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     purgeIfIdle();
   }
 
-  /** Deletes the data once no write is in progress, so that all waiting callers get a reply. */
+  /** Deletes the data, but only after all writes have ended, so that their callers get a reply. */
   private void purgeIfIdle() {
     if (phase == Phase.DELETING
         && replyWhenEnded != null
@@ -689,7 +683,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Gives {@link Passivation} access to the partition. */
   private final class Idling implements Passivation.Partition {
     @Override
     public boolean isQuiet() {
@@ -716,7 +709,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Gives {@link OverflowDedup} access to the partition. */
   private final class Keys implements OverflowDedup.Partition {
     @Override
     public boolean isOverflow() {
@@ -758,7 +750,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     @Override
     public void proveLeadership(Runnable proved, Runnable failed) {
       if (leaderEpoch.epoch() == 0) {
-        proved.run(); // the embedded store has no other leader
+        proved.run(); // with the embedded store, no other node can be the leader
       } else {
         log.manifest.fence(proved, failed);
       }
@@ -777,7 +769,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /** Handles requests and gives them access to the partition. */
   private final class Requests implements PartitionAccess {
     private final HistoryReader history;
     private final Map<ActorRef<?>, ReplyTarget> waiting = new HashMap<>(0); // by reply address
@@ -789,8 +780,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     /**
      * Handles a request, but only while this node is the leader, because another node may receive
      * the same request. A change that is based on an older revision of the topic is rejected,
-     * because it could undo a newer revision. Requests are reordered only while the topic or the
-     * partition starts or moves.
+     * because it could undo a newer change.
      */
     void handle(Ask ask) {
       if (ask.request().isUse()) {
@@ -800,7 +790,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       if (phase == Phase.DELETING) {
         replyTo.reject(BrokerException.noTopic());
       } else if (!leaderEpoch.isValid()) {
-        replyTo.reject(Reason.NOT_AVAILABLE, "this node may no longer own partition " + id.index());
+        replyTo.reject(
+            Reason.NOT_AVAILABLE,
+            "this node may no longer be the leader of partition " + id.index());
       } else if (ask.revision() > topic().revision()) {
         channels.report();
         replyTo.reject(
@@ -955,8 +947,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     }
 
     /**
-     * Performs a seek. A rewind to the start of the log is adjusted first, because the start may
-     * have advanced since the target was resolved.
+     * Moves a channel. A rewind to the start of the log uses the current first offset, which may
+     * have advanced since the request was made.
      */
     private void seek(PartitionChannel channel, MoveChannel wanted, ReplyTarget replyTo) {
       MoveChannel move = wanted.startingAt(log.firstKept());
@@ -968,7 +960,10 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       }
     }
 
-    /** Forwards one message and then runs an action in the partition's actor. */
+    /**
+     * Spawns an actor that forwards one message to {@code receiver}, and then triggers {@code
+     * next}.
+     */
     private <M> ActorRef<M> andThen(ActorRef<M> receiver, Runnable next) {
       ActorRef<Command> self = getContext().getSelf();
       return getContext()
@@ -985,7 +980,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       if (!replyTo.isAnswered()) {
         waiting.put(replyTo.replyTo(), replyTo);
       }
-      // Must not prevent passivation, because the stage may never complete.
+      // The stage may never complete, so waiting for it must not prevent passivation.
       log.whenIfEver(
           stage,
           (value, failure) -> {
@@ -1008,10 +1003,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       }
     }
 
-    /**
-     * Stops tracking requests that already have a reply. If a channel rejects a request, the
-     * request's stage never completes, so its entry would leak.
-     */
+    /** Removes answered requests. Nothing else removes a request that a channel has rejected. */
     void housekeep() {
       waiting.values().removeIf(ReplyTarget::isAnswered);
     }

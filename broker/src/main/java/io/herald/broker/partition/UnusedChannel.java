@@ -34,12 +34,12 @@ final class UnusedChannel {
     startedAt = now;
   }
 
-  /** Records a subscription, even if the consumer leaves before the next check. */
+  /** Records the time of a subscription, so that even a brief one counts as use of the channel. */
   void used(long now) {
     usedAt = now;
   }
 
-  /** The next step; {@code mayExpire} is {@link NodeClock#mayExpire}. */
+  /** What to do with the channel now; {@code mayExpire} is {@link NodeClock#mayExpire}. */
   Step next(ChannelSettings settings, boolean hasConsumer, long now, LongPredicate mayExpire) {
     long unusedSince = settings.unusedSince().toEpochMilli();
     long limit = settings.expireUnused().toMillis();
@@ -60,10 +60,7 @@ final class UnusedChannel {
     return startedAt;
   }
 
-  /**
-   * Restores the start of the grace period after a passivation, because consumers could also
-   * reconnect while the partition was passivated.
-   */
+  /** Restores the start time after passivation, so that the reconnect grace period continues. */
   void resume(long firstStartedAt) {
     startedAt = firstStartedAt;
   }

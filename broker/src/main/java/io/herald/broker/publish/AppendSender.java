@@ -46,8 +46,7 @@ public final class AppendSender {
   /**
    * The target of a publish. Publishes to the same destination are stored in order.
    *
-   * @param partition the result of {@link PartitionChoice}, which may be {@link
-   *     PartitionChoice#ANY}
+   * @param partition a partition index, or {@link PartitionChoice#ANY}
    */
   public record Destination(TopicName topic, int partition) {}
 
@@ -68,7 +67,7 @@ public final class AppendSender {
   /** The partition that a destination's in-flight appends were sent to. */
   private static final class Route {
     final Destination destination;
-    final int keyPartitions; // partition count for keys when the destination was chosen
+    final int keyPartitions; // how many partitions the topic's keys were spread over
     ActorRef<PartitionProtocol.Command> partition; // null until first available
     int unanswered;
     int toResend; // appends waiting to be sent or resent
@@ -92,10 +91,7 @@ public final class AppendSender {
     IN_USE,
     /** The partition reported that it is gone, and the topic is being reopened. */
     REOPENING,
-    /**
-     * The directory lists no actor for the partition, or still lists the stopped actor. Checked on
-     * every tick.
-     */
+    /** The partition's new actor is not known yet, and is looked up again on every tick. */
     OUTDATED
   }
 
@@ -139,10 +135,8 @@ public final class AppendSender {
   private long failedToken = Long.MAX_VALUE;
 
   /**
-   * Creates a sender.
-   *
-   * @param publisher selects the partition if any is acceptable; see {@link OpenTopic#partition}
-   * @param self receives the messages for {@link #opened} and {@link #openFailed}
+   * Creates a sender. If a publish may go to any partition, the {@code publisher} ID determines
+   * which one. {@code self} is the actor that calls {@link #opened} and {@link #openFailed}.
    */
   public AppendSender(
       TopicDirectory directory,
@@ -155,18 +149,16 @@ public final class AppendSender {
     this.self = self;
   }
 
-  /** The token for the next append. */
   public long nextToken() {
     return ++lastToken;
   }
 
-  /** Whether appends to this destination are waiting to be resent. */
   public boolean isResending(Destination destination) {
     Route route = routes.get(destination);
     return route != null && route.toResend > 0;
   }
 
-  /** Whether an actor other than the current one may still store appends to this destination. */
+  /** Whether appends to this destination are still in flight to the partition's previous actor. */
   public boolean hasMoved(Destination destination, ActorRef<PartitionProtocol.Command> current) {
     Route route = routes.get(destination);
     return route != null && !current.equals(route.partition);
@@ -255,7 +247,7 @@ public final class AppendSender {
     remove(answered);
     if (reply instanceof AppendReply.Failed failed) {
       failedToken = Math.min(failedToken, reply.token());
-      answered.outcome.failed(failed.rejection());
+      answered.outcome.failed(failed.error());
     } else if (reply instanceof AppendReply.Appended appended) {
       answered.outcome.stored(appended.firstId(), appended.isDuplicate());
     }
@@ -286,8 +278,7 @@ public final class AppendSender {
   }
 
   /**
-   * Resends a route's appends once the partition's previous actor has replied to all of them.
-   * Resending earlier could reorder them.
+   * Resends a route's appends in order, once the partition's old actor has replied to all of them.
    */
   private void resendIfDue(Route route) {
     boolean isDue = route.toResend > 0 && route.toResend == route.unanswered;
@@ -299,7 +290,7 @@ public final class AppendSender {
   /**
    * Sends the route's appends to the current actor of their partition.
    *
-   * @param allowSameActor whether to send them even to the actor that already rejected them
+   * @param allowSameActor whether to send them even to the actor that has already returned them
    */
   private void resend(Route route, boolean allowSameActor) {
     OpenTopic topic = directory.find(route.destination.topic());
@@ -340,7 +331,7 @@ public final class AppendSender {
     }
   }
 
-  /** Requests a topic, which is created if necessary. */
+  /** Asks for a topic to be opened, and to be created if it does not exist. */
   public void open(TopicName topic) {
     topics.tell(new TopicsProtocol.Open(topic, self));
   }
@@ -388,7 +379,6 @@ public final class AppendSender {
     return outdatedRoutes > 0;
   }
 
-  /** Retries the appends that are waiting for a partition. */
   public void tick() {
     for (Route route : List.copyOf(routes.values())) {
       if (route.state == RouteState.OUTDATED) {

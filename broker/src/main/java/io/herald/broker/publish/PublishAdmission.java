@@ -5,8 +5,8 @@ import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.limit.Demand;
 import io.herald.broker.limit.PublishTraffic;
 import io.herald.broker.limit.TopicTraffic;
-import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.limit.Waiting;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -23,7 +23,7 @@ public final class PublishAdmission {
   private final String address;
   private String publisher;
 
-  /** Caches the last topic found to have no limit in this chunk of input; null if there is none. */
+  /** The last topic found to have no rate limit; forgotten after each chunk of input. */
   private TopicName unlimited;
 
   public PublishAdmission(
@@ -50,17 +50,14 @@ public final class PublishAdmission {
     return topic == null ? verdict : topic.admit(demand, address, waiting);
   }
 
-  /**
-   * Like {@link #admit}, for when the topic has no limit or the publish has already passed the
-   * limit check. Takes no {@link Demand}, which would cost an allocation per PUB.
-   */
+  /** Only checks for low priority. Unlike {@link #admit}, it needs no allocation per PUB. */
   public Verdict admitWithoutLimit(TopicName name, Headers headers, int messages) {
-    boolean hasHeaders = !headers.jsonByOffset().isEmpty(); // ignores partition keys
+    boolean hasHeaders = !headers.jsonByOffset().isEmpty(); // ignores the partition key
     OpenTopic topic = hasHeaders ? directory.find(name) : null;
     return topic != null && topic.isLowPriority(headers, messages) ? LOW_PRIORITY : Verdict.ADMIT;
   }
 
-  /** See {@link TopicTraffic#turnMillis}. */
+  /** Delegates to {@link TopicTraffic#turnMillis}; 0 if the topic has no limit. */
   public long turnMillis(TopicName name, Demand demand) {
     TopicTraffic topic = limited(name);
     return topic == null ? 0 : topic.turnMillis(demand);
@@ -85,7 +82,6 @@ public final class PublishAdmission {
     return topic;
   }
 
-  /** Counts a sent append in the topic's traffic statistics. */
   public void sent(TopicName name, Headers headers, int messages, int bodyBytes) {
     TopicTraffic topic = traffic.find(name);
     if (topic != null) {
@@ -93,7 +89,7 @@ public final class PublishAdmission {
     }
   }
 
-  /** Ends a chunk of input, so that the next chunk sees any changed limits. */
+  /** Call this after handling each chunk of client input, so that changed limits take effect. */
   public void endChunk() {
     unlimited = null;
   }

@@ -17,8 +17,8 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.limit.PublishLimitException;
 import io.herald.broker.limit.PublishTraffic;
-import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict;
+import io.herald.broker.limit.Waiting;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
@@ -62,10 +62,7 @@ public final class Publisher {
   private final ActorRef<AppendReply> answers;
   private final AtomicLong lastToken = new AtomicLong();
 
-  /**
-   * Pending appends by token. Every append gets a reply, from {@link UndeliveredResponder} if
-   * necessary.
-   */
+  /** Pending appends by token. {@link UndeliveredResponder} replies if an append is lost. */
   private final Map<Long, Unanswered> unanswered = new ConcurrentHashMap<>();
 
   private record Unanswered(
@@ -90,20 +87,14 @@ public final class Publisher {
                 DispatcherSelector.fromConfig(dispatcher)));
   }
 
-  /**
-   * Creates a publisher for callers whose continuations may be slow. The continuations run on a
-   * streams thread.
-   */
+  /** Creates a publisher that completes its futures off the event loops, for slow callbacks. */
   public static Publisher start(
       ActorSystem<?> system, TopicDirectory directory, PublishTraffic traffic, Detour detour) {
     String streams = system.settings().config().getString("akka.stream.materializer.dispatcher");
     return new Publisher(system, directory, traffic, detour, "herald-publish-answers", streams);
   }
 
-  /**
-   * Creates a publisher for callers that only pass the result on to their own thread. They receive
-   * it on an event loop, which saves a thread switch.
-   */
+  /** Creates a publisher that completes its futures on an event loop, for very fast callbacks. */
   public static Publisher onLoop(
       ActorSystem<?> system, TopicDirectory directory, PublishTraffic traffic, Detour detour) {
     return new Publisher(
@@ -120,7 +111,8 @@ public final class Publisher {
    * exempt from the limit.
    *
    * @param partition takes precedence over the key; see {@link TopicsProtocol.Publish}
-   * @param waiting neither {@code POSSIBLE} nor {@code BEGUN}, because a request cannot be delayed
+   * @param waiting what to do if the rate limit is exceeded; must not be {@code POSSIBLE} or {@code
+   *     BEGUN}, because this method cannot delay a publish
    * @return completes on the thread that receives the replies, or on the {@link Detour}'s thread;
    *     fails with a {@link PublishLimitException} or a {@link BrokerException}
    */
@@ -208,7 +200,7 @@ public final class Publisher {
     if (reply instanceof AppendReply.Appended appended) {
       outcome.complete(new Published(appended.firstId(), appended.isDuplicate()));
     } else if (reply instanceof AppendReply.Failed failed) {
-      outcome.completeExceptionally(failed.rejection());
+      outcome.completeExceptionally(failed.error());
     } else { // the partition is moving or the topic was deleted, so nothing was stored
       answered
           .detour

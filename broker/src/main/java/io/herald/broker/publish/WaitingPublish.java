@@ -16,12 +16,12 @@ import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
+import io.herald.cluster.runtime.Timeouts;
 import java.time.Duration;
 
 /**
- * The actor for a publish without an NSQ connection: either one that has to wait for its topic or
- * partition, or one that the broker makes itself. Drives an {@link AppendSender} as a connection
- * would, and stops once there is an outcome. Has no durable state.
+ * Performs one publish that has no NSQ connection, and either has to wait for its partition or
+ * comes from the broker itself. Stops once there is an outcome. Has no durable state.
  */
 public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     implements AppendSender.Outcome {
@@ -31,8 +31,8 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
 
   private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
-  /** One minute's worth of ticks, which is longer than any caller waits. */
-  static final int TICKS_MAX = 600;
+  /** After this many ticks, no caller is waiting anymore. */
+  static final int TICKS_MAX = (int) Timeouts.HTTP_REQUEST.dividedBy(TICK_INTERVAL);
 
   private final TopicDirectory directory;
   private final ActorRef<TopicsProtocol.Command> topics;
@@ -40,12 +40,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
   private final AppendSender sender;
   private int ticks;
 
-  /**
-   * Creates the actor.
-   *
-   * @param topic the topic, which has just been opened
-   * @param publisher selects the partition if any is acceptable
-   */
+  /** Creates the actor; {@code publisher} selects the partition if any is acceptable. */
   public static Behavior<Object> create(
       TopicDirectory directory,
       ActorRef<TopicsProtocol.Command> topics,
@@ -81,7 +76,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
   @Override
   public Behavior<Object> onMessage(Object message) {
     if (publish.cancellation().isCanceled()) {
-      sender.failWaiting(Cancellation.error()); // first, so that the append is not resent
+      sender.failWaiting(Cancellation.error()); // before any code below can resend the append
     }
     if (message instanceof AppendReply reply) {
       sender.replied(reply);
@@ -109,10 +104,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     sender.openFailed(publish.topic(), directory.notOpen(reason));
   }
 
-  /**
-   * Schedules a tick if needed, or stops the actor once the publish has an outcome. The actor's
-   * single append waits for one event at a time, so at most one tick is ever pending.
-   */
+  /** Schedules a retry if the partition is not available, or stops once there is an outcome. */
   private Behavior<Object> proceed() {
     if (sender.needsTick()) {
       getContext().scheduleOnce(TICK_INTERVAL, getContext().getSelf(), Tick.INSTANCE);
@@ -130,11 +122,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     publish.replyTo().tell(StatusReply.error(error));
   }
 
-  /**
-   * Starts the publish again after the topic's partitions have changed. This cannot reorder
-   * messages, as it could for a connection, because they all share one key and no later appends
-   * follow them.
-   */
+  /** Publishes again, using the topic's new partitions. A lone publish cannot be reordered. */
   @Override
   public void remapped() {
     topics.tell(publish);

@@ -18,9 +18,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Follows the dead-letter settings of all channels from topic to topic, to detect whether dead
- * letters would return to their original topic.
- *
- * <p>Settings on other nodes, and channels that are created later, can still form a cycle, so
+ * letters would return to their original topic. It cannot see other nodes or future channels, so
  * channels also limit how often a message is dead-lettered.
  */
 public final class DeadLetterPath {
@@ -48,8 +46,7 @@ public final class DeadLetterPath {
    * The path that takes a channel's dead letters back to its topic, such as {@code orders/billing
    * to failed/mail to orders}; empty if there is no such cycle.
    *
-   * @param deadLetterTopics the proposed dead-letter topic of each channel; one search covers them
-   *     all
+   * @param deadLetterTopics the proposed dead-letter topic of each channel
    */
   public static CompletionStage<Optional<String>> findCycle(
       Broker broker, TopicName topic, Map<ChannelName, String> deadLetterTopics) {

@@ -26,40 +26,31 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
 /**
- * One pass over the dead letters of a channel, partition by partition and oldest first. It reads
- * them in rounds, with only one round in memory at a time. It ignores dead letters that arrive
- * after its start, because they may be messages that it has just redriven. Each instance runs once.
+ * One pass over the dead letters of a channel, partition by partition and oldest first. Only one
+ * batch (a "round") is in memory at a time. Dead letters that arrive during the scan are ignored,
+ * because they may be messages that it has just redriven. Each instance runs once.
  */
 public final class DeadLetterScan {
   private static final int ROUND_MAX = 250;
 
-  /** A query reads at most 100,000 dead letters. */
   private static final int QUERY_ROUNDS_MAX = 100_000 / ROUND_MAX;
 
   private static final long QUERY_BYTES_MAX = 64 << 20;
 
-  /**
-   * The maximum number of lost messages that are reported; the same limit applies to unreadable
-   * messages.
-   */
+  /** The maximum number of IDs that a scan reports as lost, and likewise as unreadable. */
   private static final int LOST_MAX = 1000;
 
   /** Receives the dead letters that match, one call at a time. */
   public interface Visitor {
-    /**
-     * Takes a dead letter.
-     *
-     * @param message the message in the dead-letter topic whose body is {@code letter}
-     * @return whether to continue
-     */
+    /** Takes a dead letter, which is the body of {@code message}; returns whether to continue. */
     boolean take(DeadLetter letter, StoredMessage message);
 
-    /** Whether to continue even though {@link #take} has returned false in this round. */
+    /** Whether to read another batch even though {@link #take} returned false for the last one. */
     default boolean wantsMore() {
       return false;
     }
 
-    /** Called after each round; the next one starts when the result completes. */
+    /** Called after each batch. The scan reads the next batch when the returned stage completes. */
     default CompletionStage<?> endRound(
         TopicName deadLetterTopic, int partition, DeadLettersRead round) {
       return CompletableFuture.completedFuture(null);
@@ -103,11 +94,7 @@ public final class DeadLetterScan {
   private int rounds;
   private long bytes;
 
-  /**
-   * Prepares a scan.
-   *
-   * @param executor parses the dead letters, which takes too long for an event loop
-   */
+  /** {@code executor} parses the dead letters, which takes too long for an event loop. */
   public DeadLetterScan(
       Broker broker,
       Executor executor,
@@ -141,10 +128,7 @@ public final class DeadLetterScan {
         .thenCompose(this::begin);
   }
 
-  /**
-   * Asks all partitions of the dead-letter topic for their positions. The result is empty until the
-   * first dead letter has created that topic and its channel.
-   */
+  /** Reads the offset range of each dead-letter partition; empty if that topic does not exist. */
   private CompletionStage<SortedMap<Integer, DeadLettersRead>> locate(ConfigShown shown) {
     if (!shown.channels().contains(channel)) {
       throw BrokerException.noChannel();
@@ -156,9 +140,9 @@ public final class DeadLetterScan {
         .exceptionallyCompose(
             failure -> {
               Throwable cause = BrokerException.unwrap(failure);
-              return cause instanceof BrokerException rejection
-                      && (rejection.reason() == Reason.TOPIC_NOT_FOUND
-                          || rejection.reason() == Reason.CHANNEL_NOT_FOUND)
+              return cause instanceof BrokerException error
+                      && (error.reason() == Reason.TOPIC_NOT_FOUND
+                          || error.reason() == Reason.CHANNEL_NOT_FOUND)
                   ? CompletableFuture.completedFuture(new TreeMap<>())
                   : CompletableFuture.failedFuture(cause);
             });
@@ -246,10 +230,7 @@ public final class DeadLetterScan {
     return visitor.take(letter.get(), message);
   }
 
-  /**
-   * Whether the dead letter comes from this channel; several channels may share a dead-letter
-   * topic.
-   */
+  /** Several channels may share a dead-letter topic, so the source must be compared. */
   private boolean isOwn(DeadLetter letter) {
     return letter.topic().equals(topic.value()) && letter.channel().equals(channel.value());
   }

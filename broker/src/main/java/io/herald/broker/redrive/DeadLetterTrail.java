@@ -43,18 +43,14 @@ import java.util.function.Supplier;
 public record DeadLetterTrail(Broker broker, Executor executor) {
   private static final long SCAN_BYTES = 64 << 20;
 
-  /**
-   * How much earlier than its start time a search begins, to allow for clock skew between nodes.
-   */
+  /** Searches by time start this much earlier, to allow for clock skew between nodes. */
   private static final Duration MARGIN = Duration.ofSeconds(2);
 
   /**
    * A dead letter and what became of it.
    *
-   * @param topic the dead-letter topic
-   * @param id its ID in that topic
-   * @param state the {@link ChannelTrace#word} in the channel from which it is redriven; empty if
-   *     unknown
+   * @param id its ID in the dead-letter topic {@code topic}
+   * @param state its {@link ChannelTrace#word} in that topic's redrive channel; empty if unknown
    * @param copyId the ID of the redriven message, if it was found
    */
   public record Trail(
@@ -120,10 +116,7 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
     return kept.word().equals(Outcome.REDRIVEN.word()) || kept.word().equals(Outcome.ENDED.word());
   }
 
-  /**
-   * Searches for the redriven copy, starting at the time of the redrive if that is known, and
-   * otherwise at the time of the failure.
-   */
+  /** Searches for the redriven copy, first from the redrive time and then from the failure time. */
   private CompletionStage<Optional<StoredMessage>> copy(
       TopicName dead, StoredMessage stored, DeadLetter letter, long redrivenMillis) {
     TopicName topic = new TopicName(letter.topic());

@@ -9,10 +9,8 @@ import io.herald.protocol.name.ChannelName;
 import java.util.List;
 
 /**
- * Finishes dead letters that have been redriven, except those that a consumer has received in the
- * meantime; returns {@link Applied} once that is stored.
- *
- * @param channel a channel of the dead-letter topic
+ * Finishes redriven messages in a channel of the dead-letter topic, except those that a consumer
+ * has received in the meantime; returns {@link Applied} once that is stored.
  */
 public record FinishDeadLetters(int partition, ChannelName channel, List<Long> offsets)
     implements ChannelRequest, Change {

@@ -34,7 +34,7 @@ public record ReadDeadLetters(
   private static final long BYTES_MAX = 256 * 1024;
   private static final int OFFSETS_MAX = 10_000; // maximum number checked per request
 
-  /** Offsets of waiting messages, and the next offset to read. */
+  /** The offsets of the dead letters to read, and the channel's state when they were selected. */
   private record Waiting(long[] offsets, long next, long end, long total, long room, Seeks seeks) {}
 
   @Override
@@ -111,10 +111,7 @@ public record ReadDeadLetters(
     return Math.max(waiting.next(), Math.min(skippedTo, waiting.end()));
   }
 
-  /**
-   * The end offset of the evicted segment that could not be read, or 0. Skipping to it avoids
-   * retrying that segment in every round.
-   */
+  /** The end of the archived segment that could not be read, so that it can be skipped; or 0. */
   private static long unreadableTo(PartitionAccess access, List<Long> unreadable) {
     if (unreadable.isEmpty()) {
       return 0;
@@ -128,15 +125,15 @@ public record ReadDeadLetters(
   }
 
   /**
-   * One round of dead letters from a partition.
+   * One page of dead letters from a partition.
    *
    * @param messages the messages, with their full bodies
    * @param lost offsets of the messages that are missing from the log
-   * @param unreadable offsets of the first messages in each segment that the archive did not return
+   * @param unreadable offsets of the messages that could not be read from the archive
    * @param next offset at which to continue
    * @param end the first offset that cannot be read yet
    * @param total number of unfinished messages in the partition
-   * @param room how many dead letters can be finished while an earlier one remains unfinished
+   * @param room how many more dead letters can be finished ahead of the channel's read position
    * @param seeks the seek history of the channel that contains the dead letters
    */
   public record DeadLettersRead(

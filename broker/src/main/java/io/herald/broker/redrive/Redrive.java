@@ -43,8 +43,6 @@ public final class Redrive implements DeadLetterScan.Visitor {
   /**
    * The outcome of a redrive.
    *
-   * @param deadLetterTopic the topic that was read
-   * @param isDryRun whether the messages were only counted
    * @param redriven number of messages that were redriven, or would be in a dry run
    * @param left number of messages read but not selected
    * @param more whether the limit was reached, so that there may be more
@@ -65,12 +63,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
   private Cancellation cancellation;
   private long redriven;
 
-  /**
-   * Prepares a redrive.
-   *
-   * @param limit maximum number of messages, 1 to {@value #LIMIT_MAX}
-   * @param isDryRun whether to only count the messages
-   */
+  /** Redrives at most {@code limit} messages (1 to {@value #LIMIT_MAX}); a dry run only counts. */
   public Redrive(Broker broker, TopicName topic, ChannelName channel, int limit, boolean isDryRun) {
     this.broker = broker;
     this.topic = topic;
@@ -113,7 +106,6 @@ public final class Redrive implements DeadLetterScan.Visitor {
     return wantsMore();
   }
 
-  /** Messages that another redrive has stored do not count against the limit. */
   @Override
   public boolean wantsMore() {
     return redriven < limit;
@@ -127,15 +119,15 @@ public final class Redrive implements DeadLetterScan.Visitor {
     if (cancellation.isCanceled()) { // stop only between rounds, when no work is half done
       throw isDryRun || redriven == letters.size()
           ? Cancellation.error()
-          : BrokerException.unknown("the client has left");
+          : BrokerException.unknown("the client has disconnected");
     } else if (letters.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     } else if (scan.hasLeftAny() && letters.size() > round.room()) {
       throw new BrokerException(
           Reason.INVALID,
-          "too many dead letters were redriven ahead of earlier ones; redrive or discard the earlier ones in topic "
-              + deadLetterTopic
-              + " first");
+          "too many dead letters were redriven ahead of earlier ones;"
+              + " redrive or discard the earlier ones in topic %s first"
+                  .formatted(deadLetterTopic));
     }
     // Reread the source topic, which may have been expanded or deleted since the last round.
     return broker
@@ -184,9 +176,12 @@ public final class Redrive implements DeadLetterScan.Visitor {
         spec.hasMovedKeys() && !key.isEmpty()
             ? spec.partitionOf(key)
             : MessageId.partition(letter.id());
-    // If the topic was re-created with fewer partitions, choose a substitute
-    // deterministically, so that a retry reaches the same partition and is deduplicated.
-    return spec.has(index) ? index : key.isEmpty() ? 0 : spec.partitionOf(key);
+    if (spec.has(index)) {
+      return index;
+    }
+    // If the topic was re-created with fewer partitions, choose a substitute deterministically,
+    // so that a retry reaches the same partition and is deduplicated.
+    return key.isEmpty() ? 0 : spec.partitionOf(key);
   }
 
   /**
@@ -199,10 +194,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
     return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation);
   }
 
-  /**
-   * Publishes a batch atomically. If part of it is already stored, publishes its messages one by
-   * one instead.
-   */
+  /** Publishes a batch atomically, or message by message if it contains a duplicate. */
   private CompletionStage<Void> publish(Batch batch) {
     List<byte[]> bodies = batch.letters().stream().map(each -> each.letter().failed()).toList();
     return broker

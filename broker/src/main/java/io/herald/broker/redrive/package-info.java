@@ -1,7 +1,6 @@
 /**
- * Finds the dead letters of a channel and redrives them. Each round of a redrive reads the waiting
- * dead letters, republishes them for that channel only, and finishes them once the new messages are
- * stored, so an interrupted redrive loses nothing. Deduplication keys keep it from storing a
- * message twice.
+ * Finds the dead letters of a channel and redrives them. A redrive reads the waiting dead letters
+ * and republishes them for that channel only. It finishes a dead letter only after the new message
+ * is stored, so an interruption loses nothing. Deduplication keys prevent duplicate messages.
  */
 package io.herald.broker.redrive;

@@ -6,10 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
-/**
- * The broker rejected a request. This is an expected result rather than a crash, so it has no stack
- * trace.
- */
+/** A request was rejected or has failed. This is not a crash, so it has no stack trace. */
 public final class BrokerException extends RuntimeException implements NodeMessage {
   private static final long serialVersionUID = 1L;
 
@@ -21,35 +18,26 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     TOO_MANY_CONSUMERS,
     /** Nothing was or will be stored, so it is safe to retry. */
     NOT_STORED,
-    /**
-     * The messages or the change may or may not be stored. Publishers need a deduplication key to
-     * retry safely.
-     */
+    /** The write may or may not be stored. Only a deduplication key makes a retry safe. */
     OUTCOME_UNKNOWN,
     EXITING,
-    /** The request is invalid. The message describes the valid input. */
+    /** The request is invalid. The error text says which input is valid. */
     INVALID,
     /** The request would write to a topic that the caller may not publish to. */
     FORBIDDEN,
     CHANNEL_EXISTS,
     PARTITION_NOT_FOUND,
-    /** The request would discard unfinished messages. The message says how many. */
+    /** The request would discard unfinished messages. The error text says how many. */
     CONFIRMATION_REQUIRED,
-    /**
-     * The request needs the archive that the segments were uploaded to, but the node uses a
-     * different archive.
-     */
+    /** The segments were uploaded to a different archive than the one that this node uses. */
     DIFFERENT_ARCHIVE,
     /** The message never existed or is no longer stored. */
     MESSAGE_NOT_FOUND,
     /** The message is not deferred. The exception reports its actual state. */
     MESSAGE_NOT_DEFERRED,
-    /**
-     * The message is not blocking later messages with its key in an ordered channel. The exception
-     * reports the message's actual state.
-     */
+    /** The message is not blocking its ordering key. The error text gives the message's state. */
     MESSAGE_NOT_BLOCKED,
-    /** A partition is unresponsive or temporarily unavailable. The message identifies it. */
+    /** A partition is unresponsive or temporarily unavailable. The error text names it. */
     NOT_AVAILABLE
   }
 
@@ -64,9 +52,7 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return new BrokerException(Reason.NOT_STORED, why);
   }
 
-  /**
-   * Creates the error for a write whose outcome is unknown; {@code why} is appended as the reason.
-   */
+  /** The error for a write that may or may not be stored. */
   public static BrokerException unknown(String why) {
     return new BrokerException(Reason.OUTCOME_UNKNOWN, ErrorCode.OUTCOME_UNKNOWN + ": " + why);
   }
@@ -75,9 +61,6 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return new BrokerException(Reason.TOPIC_NOT_FOUND, "no such topic");
   }
 
-  /**
-   * Creates the error for a partition that does not exist in a topic with {@code count} partitions.
-   */
   public static BrokerException noPartition(int partition, int count) {
     return new BrokerException(
         Reason.PARTITION_NOT_FOUND,
@@ -92,10 +75,7 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return new BrokerException(Reason.CHANNEL_EXISTS, "the channel already exists");
   }
 
-  /**
-   * Adjusts this error for a request that is already partly stored, so that it no longer claims
-   * that nothing was stored.
-   */
+  /** Call this if a write has already succeeded: "nothing was stored" becomes "outcome unknown". */
   public BrokerException afterStoring() {
     return switch (reason) {
       case NOT_STORED, NOT_AVAILABLE, EXITING -> unknown(getMessage());
@@ -109,11 +89,10 @@ public final class BrokerException extends RuntimeException implements NodeMessa
         failure -> {
           Throwable cause = unwrap(failure);
           return CompletableFuture.failedStage(
-              cause instanceof BrokerException rejection ? rejection.afterStoring() : cause);
+              cause instanceof BrokerException error ? error.afterStoring() : cause);
         });
   }
 
-  /** Extracts the original failure from the wrapper exception added by dependent stages. */
   public static Throwable unwrap(Throwable failure) {
     return failure instanceof CompletionException && failure.getCause() != null
         ? unwrap(failure.getCause())

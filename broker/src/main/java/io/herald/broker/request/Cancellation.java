@@ -22,11 +22,8 @@ public final class Cancellation {
    */
   public static final Duration TOPIC_GRACE = Duration.ofSeconds(10);
 
-  /** What is known about the client. */
   public enum Signal {
-    /**
-     * The client has closed or half-closed its connection, so its request must not wait any longer.
-     */
+    /** The client has closed or half-closed its connection, so its request must stop waiting. */
     INPUT_ENDED,
     /** The client cannot receive a response. Implies {@link #INPUT_ENDED}. */
     CLOSED
@@ -52,7 +49,6 @@ public final class Cancellation {
     return has(Signal.CLOSED);
   }
 
-  /** Signals {@link Signal#CLOSED}. */
   public void cancel() {
     signal(Signal.CLOSED);
   }
@@ -75,10 +71,7 @@ public final class Cancellation {
     return due;
   }
 
-  /**
-   * Runs an action once the signal is given, or immediately if it already has been. The action must
-   * not block.
-   */
+  /** Runs an action, which must not block, as soon as the signal has been given. */
   public void on(Signal signal, Runnable action) {
     if (!equals(NONE) && !tryAdd(signal, action)) {
       action.run();
@@ -93,7 +86,7 @@ public final class Cancellation {
     }
   }
 
-  /** Returns the work, and fails it with {@link #error} if the signal is given first. */
+  /** Fails {@code work} with {@link #error} if the signal arrives first. Returns {@code work}. */
   public <T> CompletableFuture<T> failing(CompletableFuture<T> work, Signal signal) {
     during(work, signal, () -> work.completeExceptionally(error()));
     return work;

@@ -21,10 +21,10 @@ public interface Change extends TopicRequest {
   }
 
   /**
-   * Waits until a partition has opened these channels. The partition opens durable channels when
-   * the topic's state lists them; only ephemeral channels are opened by this request.
+   * Opens the given ephemeral channels, and waits until the given durable channels are open. A
+   * partition opens a durable channel automatically once the topic has stored that channel.
    *
-   * @param from see {@link Reconfiguration.CreateChannel}
+   * @param from the first offset in each partition; empty = the next message
    * @param partition {@link PartitionRequest#ALL}, or the partition that a consumer has requested
    */
   record OpenChannels(Set<ChannelName> channels, List<PartitionOffset> from, int partition)
@@ -54,10 +54,7 @@ public interface Change extends TopicRequest {
     }
   }
 
-  /**
-   * Waits until a partition has deleted a channel. Only ephemeral channels are deleted by this
-   * request; durable channels follow the topic's state.
-   */
+  /** Deletes an ephemeral channel, or waits until the partition has deleted a durable one. */
   record CloseChannel(ChannelName channel) implements PartitionRequest, Change {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
@@ -81,7 +78,7 @@ public interface Change extends TopicRequest {
             partition.visit(
                 name, replyTo, (channel, emptied) -> channel.empty(tail, emptied::complete)));
       }
-      parts.add(partition.dropHeld()); // last, so that channels never deliver these
+      parts.add(partition.dropHeld()); // last, so that no channel delivers the held messages
       partition.when(
           CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
           replyTo,
@@ -89,9 +86,8 @@ public interface Change extends TopicRequest {
     }
 
     /**
-     * Success, or the first failure reduced to its message. Without its exception type, {@link
-     * ReplyTarget#settle} reports the failure as an unknown outcome, which is correct because other
-     * channels may already have been emptied.
+     * Success, or the first failure without its exception type. The caller then reports an unknown
+     * outcome, which is correct because other channels may already have been emptied.
      */
     private static StatusReply<Done> worst(List<StatusReply<Done>> outcomes) {
       return outcomes.stream()
@@ -116,16 +112,16 @@ public interface Change extends TopicRequest {
   }
 
   /**
-   * FIN, REQ or TOUCH from a connectionless client. The reply is {@link Settled}. The request may
-   * come from a different node than the one that delivered the messages.
+   * FIN, REQ or TOUCH from a client that polls over HTTP, possibly through another node than the
+   * one that delivered the messages. The reply is {@link Settled}.
    *
    * @param kind the {@link Settlement} kind: FINISH, REQUEUE or TOUCH
    * @param ids at least one message ID, all from one partition
    * @param delayMillis the redelivery delay for requeued messages
-   * @param holder the token that the client received with the messages
+   * @param consumer the token that the client received with the messages
    */
   record SettleMessages(
-      ChannelName channel, byte kind, List<Long> ids, long delayMillis, long holder)
+      ChannelName channel, byte kind, List<Long> ids, long delayMillis, long consumer)
       implements ChannelRequest, Change {
 
     /** The IDs of messages that are not, or are no longer, in flight to that client. */
@@ -146,7 +142,7 @@ public interface Change extends TopicRequest {
       replyTo.answer(
           new Settled(
               ids.stream()
-                  .filter(id -> !access.settle(holder, kind, MessageId.offset(id), delayMillis))
+                  .filter(id -> !access.settle(consumer, kind, MessageId.offset(id), delayMillis))
                   .toList()));
     }
   }

@@ -14,9 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 
-/**
- * Gives a request access to a channel in one partition. It may only be used in the channel's actor.
- */
+/** Gives a request access to a channel in one partition. Use it only in the channel's actor. */
 public interface ChannelAccess {
   /** The attempt at which go-nsq and pynsq discard a message by default; see {@link #gaveUp}. */
   int GIVE_UP_ATTEMPT = 6;
@@ -37,17 +35,13 @@ public interface ChannelAccess {
   /** The first offset that the channel may not read. */
   long readableTo();
 
-  /**
-   * The offset gaps left by restores, which are needed to count the messages between two offsets.
-   */
+  /** The gaps in the offsets that were left when the topic was restored from a backup. */
   Restores restores();
 
   /** Unread messages that are known to be deferred. The log may contain more of them. */
   List<DeferredSpan> unreadDeferred();
 
-  /**
-   * Unread messages, excluding any known to be cancelled, deferred or intended for other channels.
-   */
+  /** Unread messages, except those known to be canceled, deferred or meant for other channels. */
   OffsetRanges unreadReady();
 
   /** Unread messages that are known to be intended for other channels. */
@@ -59,18 +53,15 @@ public interface ChannelAccess {
   /** The channel's consumers, by connection ID. */
   Map<Long, ClientStats> clients();
 
-  /**
-   * Calls back with a message's recorded events, oldest first. The list is empty if it was not
-   * traced.
-   */
+  /** Calls back with a message's delivery history, oldest first; empty if it was not traced. */
   void timeline(long offset, Consumer<List<TimelineEntry>> then);
 
   /** Calls back with the stored cursor once all pending writes have completed. */
   void stored(Consumer<StoredCursor> then);
 
   /**
-   * Drops all readable messages, and the messages below {@code heldTo} that are still blocked from
-   * delivery. {@code done} runs once the change is persisted.
+   * Drops all messages, including those below {@code heldTo} that a paused topic has not released
+   * yet. {@code done} runs once the change is persisted.
    */
   void empty(long heldTo, Consumer<StatusReply<Done>> done);
 
@@ -85,41 +76,34 @@ public interface ChannelAccess {
       long offset, long dueMillis, Consumer<Boolean> done, Consumer<BrokerException> rejected);
 
   /**
-   * Finishes dead letters that have been redriven and are not in flight.
-   *
-   * @param done runs once the change is persisted; in-flight messages are not dropped
+   * Finishes dead letters that have been redriven, except those in flight. {@code done} runs once
+   * the change is persisted.
    */
   void drop(List<Long> offsets, Runnable done, Consumer<BrokerException> rejected);
 
   /**
    * Retries or dead-letters failed messages that are blocking their keys in an ordered channel.
-   *
-   * @param done runs once the change and the dead letters are persisted
+   * {@code done} runs once the change and the dead letters are persisted.
    */
   void unblock(
       List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> rejected);
 
   /**
-   * Finishes, requeues or touches a message.
+   * Finishes, requeues or touches a message for a client that polls over HTTP.
    *
-   * @param holder the token of the connectionless client
-   * @param kind see {@link Settlement}
-   * @return false if the message is not in flight to that client
+   * @param kind a constant of {@link Settlement}
+   * @return false if the message is not in flight to the client with the token {@code consumer}
    */
-  boolean settle(long holder, byte kind, long offset, long argument);
+  boolean settle(long consumer, byte kind, long offset, long argument);
 
   /**
    * Reports that in-flight messages have failed.
    *
-   * @param done receives the offsets of the affected messages, once their dead letters are stored
-   *     if the request asks for any
+   * @param done receives the offsets of the affected messages. If the request dead-letters them, it
+   *     runs only after the dead letters are stored
    */
   void fail(FailMessages request, Consumer<List<Long>> done, Consumer<BrokerException> rejected);
 
-  /**
-   * Moves the channel to another offset.
-   *
-   * @param sought receives the result once it is persisted
-   */
+  /** Moves the channel to another offset; {@code sought} runs once that is persisted. */
   void seek(Seek seek, Consumer<SeekResult> sought, Consumer<BrokerException> rejected);
 }

@@ -12,9 +12,8 @@ public enum DiscardPolicy {
   CONFIRMED;
 
   /**
-   * Checks an operation before it changes anything.
+   * Checks an operation that would discard this many unfinished messages, before it starts.
    *
-   * @param discarded the number of unfinished messages that it would discard, in all partitions
    * @throws BrokerException CONFIRMATION_REQUIRED, with that number in its message
    */
   public void check(long discarded) {
@@ -36,7 +35,6 @@ public enum DiscardPolicy {
         warning + "; nothing was changed. To proceed, add confirm=true");
   }
 
-  /** The warning for an operation that would discard this many messages. */
   public static String describe(long discarded) {
     return "this would discard %d unfinished message%s"
         .formatted(discarded, discarded == 1 ? "" : "s");

@@ -22,7 +22,7 @@ import java.util.Set;
  * succeeds for a message that is already dead-lettered.
  *
  * @param ids at least one message ID, all from one partition
- * @param holder the token that a polling client received with the messages, or {@link
+ * @param consumer the token that a polling client received with the messages, or {@link
  *     #TCP_CONSUMER}
  * @param timestampNanos the expected timestamp of the first message, which distinguishes it from
  *     messages with the same ID on other independent nodes; 0 = any
@@ -33,16 +33,13 @@ import java.util.Set;
 public record FailMessages(
     ChannelName channel,
     List<Long> ids,
-    long holder,
+    long consumer,
     long timestampNanos,
     long delayMillis,
     String reason,
     boolean isDeadLetterDenied)
     implements ChannelRequest, Change {
-  /**
-   * The {@code holder} value that stands for whichever TCP consumer has the message in flight. No
-   * polling client is given this token.
-   */
+  /** A {@code consumer} value that means whichever TCP consumer has the message in flight. */
   public static final long TCP_CONSUMER = -1;
 
   public boolean isDead() {
@@ -84,9 +81,8 @@ public record FailMessages(
   }
 
   /**
-   * Whether the message at this offset has the expected timestamp. Both the publisher's and the
-   * broker's timestamp match, because consumers see the publisher's, if there is one, whereas a
-   * peek shows the broker's.
+   * Accepts either of the message's timestamps: the one that its publisher supplied, which
+   * consumers see, or the broker's, which a peek shows.
    */
   private boolean hasTimestamp(MessageBatch batch, long offset) {
     int position = batch.position(offset);

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The offset ranges in which an import from nsqd has stored the backlog of each channel. They are
- * used to exclude those messages from the other channels' counts after a restart. Delivery does not
- * depend on them, because each batch names its channel.
+ * Records which offsets contain each channel's backlog after an import from nsqd. After a restart,
+ * a channel uses these ranges to leave the other channels' messages out of its counts. Delivery
+ * does not depend on the ranges, because each imported batch names its channel.
  *
  * <p>The ranges are stored as hidden topic settings of the form {@code imported-FROM=TO CHANNEL}.
  * Each range is a separate setting, so several nodes can import into a topic at the same time.
@@ -18,17 +18,14 @@ public final class ImportedRanges {
   /** The partition that receives imported messages. */
   public static final int PARTITION = 0;
 
-  /**
-   * The maximum number of offset ranges recorded for one channel's imported backlog. There are
-   * several only if other messages were published during the import.
-   */
+  /** Maximum ranges per channel. A channel gets several if clients publish during the import. */
   private static final int RANGES_MAX = 256;
 
   private static final String PREFIX = "imported-";
 
   private ImportedRanges() {}
 
-  /** The settings change that records a channel's backlog. */
+  /** Returns the topic settings that record the offsets of a channel's imported messages. */
   public static Map<String, String> of(ChannelName channel, OffsetRanges offsets) {
     Map<String, String> values = new TreeMap<>();
     for (int n = 0; n < Math.min(offsets.rangeCount(), RANGES_MAX); n++) {
@@ -37,7 +34,6 @@ public final class ImportedRanges {
     return values;
   }
 
-  /** Whether the topic setting with this name is an imported range. */
   public static boolean isRange(String name) {
     return name.startsWith(PREFIX);
   }

@@ -7,16 +7,13 @@ import io.herald.protocol.name.ChannelName;
 /** The part of a seek that happens in the channel; returns {@link SeekResult}. */
 public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy policy)
     implements ChannelTask {
-  /** Whether a seek may mark the messages before its target offset as finished. */
+  /** The direction of a seek, which decides whether messages before the target are skipped. */
   public enum Direction {
-    /**
-     * Never skips messages, because the target is the start of the retained range. Earlier messages
-     * that compaction has kept are part of the replay.
-     */
+    /** A seek to the start of the log. Any older unfinished messages are still delivered. */
     BACKWARD,
-    /** Always skips the unfinished messages, because the target is the end of the log. */
+    /** A seek to the end of the log. All unfinished messages are skipped. */
     FORWARD,
-    /** Skips the earlier messages only if the channel has not read up to the target offset yet. */
+    /** Skips the messages before the target only if the target is ahead of the read position. */
     EITHER
   }
 
@@ -24,8 +21,7 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
   public record Destination(int partition, long offset, Direction direction) {}
 
   /**
-   * Adjusts this request for a log that now starts at {@code first}. Only a rewind to the start of
-   * the log is affected.
+   * Raises the target offset to at least {@code first}, for a seek to the start of the log only.
    */
   public MoveChannel startingAt(long first) {
     return to.direction() == Direction.BACKWARD && to.offset() < first

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  */
 public final class OrderingRules {
   private static final String INDEPENDENT_NODES =
-      "Order holds only within each node, because the nodes store their messages independently."
+      "Order is guaranteed only within each node, because nodes store their messages independently."
           + " Publish all messages of a key to the same node, or use --store=replicated.";
 
   private static final String MOVED_KEYS =
@@ -30,10 +30,9 @@ public final class OrderingRules {
   private OrderingRules() {}
 
   /**
-   * Rejects channels whose keys would be spread over partitions.
+   * Checks that the channels' ordering works on a topic with this many partitions.
    *
-   * @param partitions the number of partitions that the topic will have
-   * @throws BrokerException with the reason INVALID
+   * @throws BrokerException INVALID if messages with the same key could be in different partitions
    */
   public static void requireOnePartition(Map<ChannelName, SettingValues> channels, int partitions) {
     channels.forEach(
@@ -71,8 +70,7 @@ public final class OrderingRules {
   }
 
   /**
-   * Warnings about the limitations of a channel's ordering, for the operator who has just
-   * configured it.
+   * Warns the operator who has just configured a channel's ordering about its limitations.
    *
    * @param hasIndependentNodes whether other nodes may store their own part of the topic
    */
@@ -108,12 +106,11 @@ public final class OrderingRules {
   /**
    * A topic's partitions after an expansion.
    *
-   * @param keyPartitions see {@link TopicSpec#keyPartitions}
+   * @param keyPartitions the number of partitions that keys are spread over
    * @param warnings what the expansion means for ordering, as sentences
    */
   public record Expanded(int partitions, int keyPartitions, List<String> warnings)
       implements PartitionResult {
-    /** The partition of a partition key. */
     public int partitionOf(String key) {
       return TopicSpec.of(keyPartitions).partitionOf(key);
     }

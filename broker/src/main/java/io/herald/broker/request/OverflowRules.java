@@ -9,19 +9,17 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Decides when a topic gets its overflow partition. Normal messages overtake those in the overflow,
- * so a topic with an overflow cannot use ordering. The partition remains when the setting is
- * changed back, because it may contain messages.
+ * Decides when a topic gets its overflow partition, which stores publishes that exceed the rate
+ * limit. Later messages can overtake these, so such a topic cannot be ordered. The partition
+ * remains after {@code when-limited=overflow} is turned off, because it may contain messages.
  */
 final class OverflowRules {
   private OverflowRules() {}
 
   /**
-   * Adds the overflow to a settings change if necessary.
+   * Appends the event that creates the overflow partition, if these changes of settings require it.
    *
-   * @return the events, followed by an event that adds the overflow if the new settings require it
-   * @throws BrokerException with the reason INVALID, if the topic would be ordered and have an
-   *     overflow
+   * @throws BrokerException INVALID if the topic would be ordered and have an overflow
    */
   static List<TopicEvent> completed(TopicState topic, List<TopicEvent> events) {
     TopicState after = topic;

@@ -34,46 +34,35 @@ public interface PartitionAccess {
   /** The offset of the next message. */
   long tail();
 
-  /**
-   * The offset gaps left by restores, which are needed to count the messages between two offsets.
-   */
+  /** The offsets that restores from backups have skipped, which contain no messages. */
   Restores restores();
 
-  /**
-   * The first offset that the channels may not read. It is below the tail while messages are
-   * blocked from delivery, for example because the topic is paused.
-   */
+  /** The first offset that channels may not read yet. Pausing the topic keeps it from advancing. */
   long releasedTo();
 
   Set<ChannelName> channels();
 
   LogExtent extent();
 
-  /** The space that the messages take on this node's disk; 0 if the store does not use it. */
+  /** The space that the messages take on this node's disk; 0 if they are not stored there. */
   long diskBytes();
 
   Retention retention();
 
-  /** The latest state of the topic, at least as new as the request. */
+  /** The latest state of the topic. It is at least as recent as when the request was sent. */
   TopicState topic();
 
   /**
-   * Opens the given ephemeral channels if they do not exist, and waits for the other channels to
-   * open.
+   * Creates the ephemeral channels among these, and replies once all of the channels are open.
    *
    * @param from the channels' first offset in each partition; empty = the next message
    */
   void open(Set<ChannelName> channels, List<PartitionOffset> from, ReplyTarget replyTo);
 
-  /**
-   * Deletes an ephemeral channel, or waits for the deletion of a durable one, with all its data.
-   */
+  /** Deletes an ephemeral channel, or waits until a durable one and its data are deleted. */
   void close(ChannelName channel, ReplyTarget replyTo);
 
-  /**
-   * Drops the messages that a paused topic has not released to its channels; completes once the
-   * change is persisted.
-   */
+  /** Drops the messages that no channel has received yet. Completes once the drop is durable. */
   CompletableFuture<StatusReply<Done>> dropHeld();
 
   /** Runs a task in a channel, or replies with an error if the channel does not exist. */
@@ -90,9 +79,9 @@ public interface PartitionAccess {
   /**
    * The result of reading from an offset.
    *
-   * @param missingTo the end of the missing range that starts at the requested offset, if any
-   * @param batch contains the requested offset or, if that is missing, may start at {@code
-   *     missingTo}
+   * @param missingTo if the requested offset is missing, the first offset after that gap
+   * @param batch the batch with the requested offset. If that offset is missing, this is either
+   *     empty or the batch that starts at {@code missingTo}
    */
   record NextBatch(long missingTo, Optional<MessageBatch> batch) {
     public static NextBatch of(MessageBatch batch) {
@@ -110,39 +99,29 @@ public interface PartitionAccess {
   NodeArchive archive();
 
   /**
-   * Compares the manifest with the archive, and completes within the limit. Local segments with bad
-   * objects are uploaded again.
+   * Checks the partition's archived segments within the time limit, and uploads bad ones again if
+   * they are still on disk.
    *
-   * @param readsAll whether to use the time to read objects that appear to be intact
+   * @param readsAll whether to also read the objects that appear to be intact
    */
   CompletionStage<ArchiveAudit> auditArchive(
       Duration limit, boolean readsAll, Cancellation cancellation);
 
-  /**
-   * Finds the segments that are neither archived nor complete in the store. Starts with the
-   * segments that a read has found incomplete, and stops checking when the time limit expires.
-   */
+  /** Finds the unarchived segments whose files are missing, as far as the time limit allows. */
   CompletionStage<List<MissingSegment>> findMissingSegments(Duration limit);
 
-  /**
-   * Durably records that messages are lost. Channels skip them before handling any later request.
-   */
+  /** Durably records messages as lost. Channels apply this before they handle any later request. */
   void declareLost(List<MessagesLost> losses, Consumer<StatusReply<Done>> done);
 
   /** The partition's retained messages, readable from any thread. Ephemeral topics have none. */
   PartitionHistory history();
 
-  /**
-   * Moves a channel if the target is still retained, and pins those messages until the channel has
-   * replied.
-   */
+  /** Moves a channel to a retained offset, and protects that offset from deletion meanwhile. */
   void seek(MoveChannel move, ReplyTarget replyTo);
 
   /**
-   * Visits a channel. The future completes with the visitor's result. If the channel does not
-   * exist, the request is rejected.
-   *
-   * @param visitor runs in the channel's actor and completes the future, possibly asynchronously
+   * Runs {@code visitor} in a channel's actor, and returns the future that the visitor completes.
+   * If the channel does not exist, the request is rejected instead.
    */
   default <T> CompletableFuture<T> visit(
       ChannelName channel,
@@ -190,7 +169,6 @@ public interface PartitionAccess {
   /** Continues in the partition's actor when {@code stage} is complete. */
   <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next);
 
-  /** The task that {@link PartitionAccess#visit} runs in the channel. */
   record ChannelVisit<T>(
       ChannelName channel,
       BiConsumer<ChannelAccess, CompletableFuture<T>> visitor,

@@ -15,10 +15,7 @@ public sealed interface PartitionReply extends NodeMessage {
    */
   record Expected(List<Integer> partitions, boolean isStored) implements PartitionReply {}
 
-  /**
-   * The topic has ignored a conditional request, because the request was for a different version of
-   * the topic.
-   */
+  /** The topic has ignored the request, because it was meant for another version of the topic. */
   record Outdated(TopicVersion current) implements PartitionReply {}
 
   record Answered(int partition, PartitionResult answer) implements PartitionReply {}

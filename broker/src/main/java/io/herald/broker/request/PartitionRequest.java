@@ -19,10 +19,7 @@ public interface PartitionRequest extends TopicRequest {
     return partition() == ALL ? topic.indexes() : new int[] {partition()};
   }
 
-  /**
-   * Handles the request and replies exactly once, possibly asynchronously. Called in the
-   * partition's actor, so it must not block.
-   */
+  /** Runs in the partition's actor, so it must not block. Must reply exactly once, now or later. */
   void handle(PartitionAccess partition, ReplyTarget replyTo);
 
   @Override
@@ -30,10 +27,7 @@ public interface PartitionRequest extends TopicRequest {
     return this;
   }
 
-  /**
-   * Cancels the running query that has the same reply address. The canceled query replies; this
-   * request does not.
-   */
+  /** Cancels the running query that has the same reply address. Only that query replies. */
   record Cancel(int partition) implements PartitionRequest {
     @Override
     public void handle(PartitionAccess access, ReplyTarget replyTo) {
@@ -78,7 +72,7 @@ public interface PartitionRequest extends TopicRequest {
       return false;
     }
 
-    /** Visits all channels, which accept visitors only after they have recovered. */
+    /** Sends each channel an empty task, which the channel runs only after it has recovered. */
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
       partition.<Boolean>visitAll(

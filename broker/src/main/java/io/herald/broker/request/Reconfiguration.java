@@ -38,8 +38,7 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Pauses or unpauses a topic. Unpausing also prevents the topic from later inheriting a pause
-   * from other nodes.
+   * Pauses or unpauses a topic. Once unpaused, the topic is not paused again to match other nodes.
    */
   record PauseTopic(boolean paused) implements Reconfiguration {
     @Override
@@ -60,7 +59,6 @@ public interface Reconfiguration extends Change, Retryable {
    */
   record ConfigChange(Optional<ChannelName> channel, Map<String, String> values)
       implements Reconfiguration {
-    /** Copies the values, so that the record is immutable. */
     public ConfigChange {
       values = Collections.unmodifiableMap(new TreeMap<>(values));
     }
@@ -100,7 +98,6 @@ public interface Reconfiguration extends Change, Retryable {
           .map(each -> new ConfigChange(Optional.of(each.getKey()), each.getValue().byName()));
     }
 
-    /** Creates the request from key-value pairs. */
     public static DeclareTopic of(
         int partitions,
         Map<String, String> settings,
@@ -147,8 +144,9 @@ public interface Reconfiguration extends Change, Retryable {
    * Creates a channel unless it exists. The topic does not store ephemeral channels, so they exist
    * only in the partitions.
    *
-   * @param from first offset in each partition, in which case the channel must not exist yet; empty
-   *     = the next message. A partition that has been added since starts at its oldest message
+   * @param from the start offset in each partition; empty = start at the next message. If offsets
+   *     are given, the channel must not exist yet, and a partition that was added after they were
+   *     chosen starts at its oldest message
    */
   record CreateChannel(ChannelName channel, List<PartitionOffset> from) implements Reconfiguration {
 
@@ -189,12 +187,13 @@ public interface Reconfiguration extends Change, Retryable {
   }
 
   /**
-   * Gives a topic the channels, settings and pauses that it has on other servers. A value applies
-   * only once, and only if the setting is unset, so a retry cannot undo an operator's change.
+   * Copies the channels, settings and paused states that a topic has on other servers. Each value
+   * is applied only once, and only if the setting is unset, so a retry cannot undo an operator's
+   * change.
    *
    * @param channels durable channels, which may exist already; values for other channels are
    *     ignored
-   * @param keepsHold false unblocks delivery; see {@link TopicSettings#holdsDelivery}
+   * @param keepsHold if false, delivery stops waiting; see {@link TopicSettings#holdsDelivery}
    */
   record AdoptChannels(
       TopicName name, Set<ChannelName> channels, List<Value> values, boolean keepsHold)
@@ -257,7 +256,6 @@ public interface Reconfiguration extends Change, Retryable {
       return new TreeSet<>(List.of(topic.settings().discovered().split(" ", -1)));
     }
 
-    /** The state that results from these events. */
     public static TopicState after(TopicState topic, List<TopicEvent> events) {
       TopicState state = topic;
       for (TopicEvent event : events) {

@@ -43,9 +43,9 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   /**
-   * Retries while replies are missing, because a moving partition may lose a request.
+   * The policy for resending a request. Replies can get lost while a partition changes leaders.
    *
-   * @param mayMove whether an unavailable partition may be moving to a node where it can respond
+   * @param mayMove whether to keep retrying after a partition has replied that it is unavailable
    */
   public record Retry(Duration every, boolean mayMove) {}
 
@@ -89,8 +89,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
    * Creates a collector, which sends one request.
    *
    * @param retry empty if the request must not be repeated
-   * @param unavailable supplies a reason to stop waiting early; empty while a reply is still
-   *     possible
+   * @param unavailable supplies a reason to stop waiting; empty while a reply is still possible
    */
   public static Behavior<PartitionReply> create(
       boolean isChange,
@@ -113,7 +112,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
         .narrow();
   }
 
-  /** Creates a collector for a request that the caller sends, once and unconditionally. */
+  /** Creates a collector that only waits for replies. The caller sends the request itself. */
   public static Behavior<PartitionReply> create(
       boolean isChange, Duration timeout, ActorRef<StatusReply<PartitionResults>> replyTo) {
     return create(
@@ -174,7 +173,7 @@ public final class ReplyCollector extends AbstractOnMessageBehavior<Object> {
     return expected != null && answers.size() + rejections.size() >= expected.partitions().size();
   }
 
-  /** Whether a partition that rejected the request may be moving to a node where it can respond. */
+  /** Whether to ask again, because a partition that failed may be moving to another node. */
   private boolean isAnyMoving() {
     return retry.filter(Retry::mayMove).isPresent()
         && rejections.values().stream()

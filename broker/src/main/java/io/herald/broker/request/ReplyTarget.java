@@ -53,8 +53,8 @@ public final class ReplyTarget {
     send(
         new PartitionReply.Rejected(
             partition,
-            BrokerException.unwrap(failure) instanceof BrokerException rejection
-                ? rejection
+            BrokerException.unwrap(failure) instanceof BrokerException error
+                ? error
                 : new BrokerException(
                     Reason.NOT_AVAILABLE, "partition " + partition + describe(failure))));
   }
@@ -76,8 +76,8 @@ public final class ReplyTarget {
   public void settle(StatusReply<Done> outcome) {
     if (outcome.isSuccess()) {
       answer(Applied.INSTANCE);
-    } else if (outcome.getError() instanceof BrokerException rejection) {
-      reject(rejection);
+    } else if (outcome.getError() instanceof BrokerException error) {
+      reject(error);
     } else {
       reject(BrokerException.unknown(outcome.getError().getMessage()));
     }

@@ -5,16 +5,13 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The FIN, REQ, TOUCH and RDY commands of one chunk, in order. They are stored in arrays, so that a
- * thousand FINs become a single message to the channel.
+ * The FIN, REQ, TOUCH and RDY commands of one read from a socket, in order. They are stored in
+ * arrays, so that a thousand FINs become a single message to the channel.
  */
 public final class Settlement {
   public static final byte FINISH = 0;
 
-  /**
-   * REQ of {@link #offset} with reason {@link #why} and a delay of {@link #argument} milliseconds,
-   * or {@link #NEVER}.
-   */
+  /** A REQ, whose {@link #argument} is the delay in milliseconds, or {@link #NEVER}. */
   public static final byte REQUEUE = 1;
 
   /** A special REQ delay that dead-letters the message. */
@@ -22,19 +19,13 @@ public final class Settlement {
 
   public static final byte TOUCH = 2;
 
-  /** RDY {@link #argument}. */
+  /** A RDY, whose {@link #argument} is the count. */
   public static final byte READY = 3;
 
-  /**
-   * RDY {@link #argument}, which the channel must confirm with a reply. Used when a connection
-   * consumes from several partitions, and for backpressure.
-   */
+  /** A RDY that the channel must confirm, so that the connection knows when it has taken effect. */
   public static final byte READY_ANSWERED = 4;
 
-  /**
-   * A special RDY value that acts like 0: the client is ready, but its whole ready count is
-   * assigned to other partitions.
-   */
+  /** A RDY count that acts like 0: the client is ready, but only for other partitions. */
   public static final int ELSEWHERE = -1;
 
   private byte[] kinds = new byte[16];
@@ -77,7 +68,6 @@ public final class Settlement {
     return kinds[n];
   }
 
-  /** The message offset of the {@code n}th command. */
   public long offset(int n) {
     return offsets[n];
   }

@@ -27,7 +27,6 @@ public record ShowConfig() implements PartitionRequest, Retryable {
   public record ConfigShown(Set<ChannelName> channels, TopicConfig config, TopicSpec spec)
       implements PartitionResult {
 
-    /** See {@link TopicSpec#partitions}. */
     public int partitions() {
       return spec.partitions();
     }

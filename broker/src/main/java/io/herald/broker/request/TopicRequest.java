@@ -9,15 +9,12 @@ import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/**
- * A request to a topic and its partitions, possibly from another node. It may arrive twice or not
- * at all.
- */
+/** A request to a topic, possibly from another node. It may arrive twice or not at all. */
 public interface TopicRequest extends NodeMessage {
   /**
-   * A no-op event that only increments the topic's revision. A request that removes or skips
-   * messages stores it, so that the topic and its partitions reject any delayed earlier attempt,
-   * which could affect newer messages.
+   * A no-op event that only increments the topic's revision. Requests that remove or skip messages
+   * store this event. The topic and its partitions then reject a delayed duplicate of the request,
+   * which could otherwise affect newer messages.
    */
   List<TopicEvent> FENCE = List.of(new TopicEvent.TopicConfigured(SettingValues.NONE));
 
@@ -35,25 +32,20 @@ public interface TopicRequest extends NodeMessage {
     return List.of();
   }
 
-  /**
-   * Whether the request counts as use of its topic, which restarts the idle timeout for
-   * passivation.
-   */
+  /** Whether the request restarts the timeout after which an idle topic is passivated. */
   default boolean isUse() {
     return true;
   }
 
-  /**
-   * Whether the request modifies state. If so, a missing reply means that the outcome is unknown.
-   */
+  /** Whether the request modifies state, so that a missing reply means an unknown outcome. */
   default boolean isChange() {
     return false;
   }
 
   /**
-   * Whether the request applies only to the {@link TopicVersion} that its sender saw while the
-   * caller was still waiting. A late attempt then cannot affect a topic or channel that was created
-   * afterward. A change may be unconditional only if it merely adds something, or refers to one
+   * Whether the request applies only to one {@link TopicVersion}, which the sender reads before the
+   * request times out. A delayed attempt then cannot affect a topic or channel that was created
+   * later. A change may be unconditional only if it merely adds something, or refers to one
    * specific delivery.
    */
   default boolean isConditional() {
@@ -69,17 +61,11 @@ public interface TopicRequest extends NodeMessage {
     return false;
   }
 
-  /**
-   * The partitions without which the request fails. Any others are skipped while their shard is
-   * unavailable.
-   */
+  /** The partitions that must be available. The request skips any others that are down. */
   default int[] requiredPartitions(TopicSpec topic) {
     return IntStream.of(inPartitions().partitionsIn(topic)).filter(topic::has).toArray();
   }
 
-  /**
-   * The request that is forwarded to the partitions. They handle it only once they have the topic's
-   * resulting state.
-   */
+  /** The request that the partitions handle, once they have received the topic's new state. */
   PartitionRequest inPartitions();
 }

@@ -38,8 +38,8 @@ public final class ChannelSeek {
    * Seeks a channel; returns a {@link SeekResult} for each partition. A rewind never marks a
    * message as finished.
    *
-   * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}. Partition 0
-   *     includes the overflow, as it does for consumers, unless the target is an offset
+   * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}. Passing 0 also
+   *     seeks the overflow partition, unless the target is an offset
    */
   public CompletionStage<PartitionResults> seek(
       TopicName topic,
@@ -71,10 +71,7 @@ public final class ChannelSeek {
     return results.as(SeekResult.class).values().stream().mapToLong(SeekResult::skipped).sum();
   }
 
-  /**
-   * Returns the {@link Position} that {@link #seek} would move to in each partition, and fails if
-   * that seek would fail.
-   */
+  /** Finds the {@link Position} in each partition as {@link #seek} would, without seeking. */
   public CompletionStage<PartitionResults> check(
       TopicName topic, SeekTarget target, int partition) {
     return find(topic, target, partition).thenApply(Found::answers);
@@ -83,7 +80,8 @@ public final class ChannelSeek {
   /**
    * Creates a channel that starts at the target; returns the {@link Position} of each partition.
    *
-   * @param policy applies to the messages before the target that wait for the topic's first channel
+   * @param policy whether unconsumed messages before the target may be discarded. A topic retains
+   *     such messages until it has its first channel
    */
   public CompletionStage<PartitionResults> create(
       TopicName topic, ChannelName channel, SeekTarget target, DiscardPolicy policy) {

@@ -16,16 +16,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongUnaryOperator;
 
-/**
- * Finds the offset of a target; returns {@link Position}.
- *
- * @param partition index of the partition; {@link PartitionRequest#ALL} = in each partition
- */
+/** Finds a target's {@link Position} in one partition, or in {@link PartitionRequest#ALL}. */
 public record FindPosition(SeekTarget target, int partition)
     implements PartitionRequest, Retryable {
   /**
-   * Selects the partitions to query. Partition 0 includes the overflow partition, as it does for
-   * consumers, unless the target is an offset, which is meaningful in only one partition.
+   * Selects the partitions to query. Like a consumer, a query for partition 0 also reads the
+   * overflow partition. A query for an offset does not, because an offset applies to only one
+   * partition.
    */
   @Override
   public int[] partitionsIn(TopicSpec topic) {
@@ -40,8 +37,8 @@ public record FindPosition(SeekTarget target, int partition)
       replyTo.reject(Reason.INVALID, "topic: ephemeral topics have no retained messages");
       return;
     }
-    // A topic without channels blocks its messages from delivery, but its first channel may
-    // still start at any of them.
+    // A topic withholds its messages until it has a channel. Search those messages too,
+    // because the first channel may start at any of them.
     boolean awaitsChannel = access.channels().isEmpty() && !access.topic().paused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();
@@ -72,8 +69,8 @@ public record FindPosition(SeekTarget target, int partition)
   }
 
   /**
-   * The publish time of the first retained message. It is required only to tell whether a timestamp
-   * is before the retained range, and is otherwise best effort.
+   * The publish time of the first retained message. A read failure gives an empty result, unless
+   * the target is a timestamp that may be older than that message.
    */
   private CompletionStage<Optional<Instant>> firstTime(
       PartitionHistory history, long first, long offset, long end) {
@@ -83,12 +80,8 @@ public record FindPosition(SeekTarget target, int partition)
   }
 
   /**
-   * Finds the offset of a target in a partition. If the target itself is an offset, it may be
-   * outside the retained range.
-   *
-   * @param index the partition index
-   * @param first first stored offset
-   * @param end offset after the last message to consider
+   * Finds the offset of a target in the partition {@code index}, between {@code first} and {@code
+   * end} (exclusive). If the target itself is an offset, the result may be outside that range.
    */
   public static CompletionStage<Long> offset(
       SeekTarget target, PartitionHistory history, int index, long first, long end) {
@@ -125,10 +118,10 @@ public record FindPosition(SeekTarget target, int partition)
   }
 
   /**
-   * The offset of a target in one partition, and the bounds of its retained range. Times are empty
-   * if there is no message.
+   * The offset of a seek target in one partition, and the partition's retained range. A time is
+   * empty if there is no message at its offset.
    *
-   * @param offset the target's offset; out of bounds if the caller specified such an offset
+   * @param offset the target's offset; an explicitly requested offset may be outside the range
    * @param time when the message at {@code offset} was published
    * @param first start of the retained range
    * @param firstTime when the message at {@code first} was published

@@ -15,12 +15,7 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 
-/**
- * Seeks a channel; returns {@link SeekResult}.
- *
- * @param partition the partition index, or {@link PartitionRequest#ALL}
- * @param destinations new position in each partition that is to move
- */
+/** Moves a channel to the destination in each partition; returns {@link SeekResult}. */
 public record SeekChannel(
     ChannelName channel, int partition, List<Destination> destinations, DiscardPolicy policy)
     implements PartitionRequest {
@@ -29,10 +24,7 @@ public record SeekChannel(
     return policy != DiscardPolicy.DRY_RUN;
   }
 
-  /**
-   * Rejects the whole seek before any partition has moved, if a partition has been added since the
-   * destinations were resolved.
-   */
+  /** Rejects the seek if the topic has gained a partition since the offsets were looked up. */
   @Override
   public List<TopicEvent> events(TopicState topic) {
     if (partition == ALL && topic.spec().indexes().length != destinations.size()) {

@@ -14,18 +14,17 @@ import java.util.SortedMap;
 import java.util.stream.Collectors;
 
 /**
- * Checks that a target is within the retained range. A partition whose oldest message is newer than
- * the requested time starts at its beginning; if that is true of all partitions, the time is out of
- * range.
+ * Checks that a seek target is within the retained range. If a partition's oldest message is newer
+ * than the requested time, the seek goes to the start of that partition. If this is true of every
+ * partition, the seek is rejected.
  */
 final class SeekRule {
   private SeekRule() {}
 
   /**
-   * Where each partition continues.
+   * Returns the offset at which the channel continues in each partition.
    *
-   * @throws BrokerException INVALID if the target is outside the retained range; the error message
-   *     states the range
+   * @throws BrokerException INVALID, stating the retained range, if the target is outside it
    */
   static List<Destination> check(SeekTarget target, SortedMap<Integer, Position> positions) {
     if (target.kind() == Kind.TIME && isBeforeHistory(target.nanos(), positions)) {
@@ -45,9 +44,8 @@ final class SeekRule {
   }
 
   /**
-   * Decides whether the seek may skip the messages before its target. A seek to the start of the
-   * retained range must not, because compaction keeps unfinished messages that are older than that
-   * range.
+   * Decides whether the seek may move forward and skip messages. A seek to the start of the log may
+   * only move backward, because compaction can keep unfinished messages from before that start.
    */
   private static Direction direction(SeekTarget target, Position position) {
     if (target.kind() == Kind.END) {

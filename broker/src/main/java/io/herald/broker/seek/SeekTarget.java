@@ -4,17 +4,15 @@ import io.herald.protocol.message.MessageId;
 import java.time.Instant;
 
 /**
- * The position in the log that a channel seeks to.
+ * The position in the log that a channel seeks to. Values that the kind does not use are 0.
  *
- * @param kind meaning of the other values
- * @param value offset or number of messages, for the kinds that need one; otherwise 0
- * @param nanos time in epoch nanoseconds, for {@link Kind#TIME} and {@link Kind#MESSAGE}; otherwise
- *     0
- * @param partition index of the message's partition, for {@link Kind#MESSAGE}; otherwise 0
+ * @param value an offset or a number of messages
+ * @param nanos a time in epoch nanoseconds, for {@link Kind#TIME} and {@link Kind#MESSAGE}
+ * @param partition the index of the message's partition, for {@link Kind#MESSAGE}
  */
 public record SeekTarget(Kind kind, long value, long nanos, int partition) {
   public enum Kind {
-    /** The start of the retained range, in which no message is missing. */
+    /** The oldest retained message. */
     BEGINNING,
     /** After the last message that the channel can read. */
     END,
@@ -27,7 +25,7 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     /** The first message at {@code nanos} or later. */
     TIME,
     /**
-     * The offset {@code value} in {@code partition}; like {@link #TIME} in the other partitions.
+     * The offset {@code value} in {@code partition}. Other partitions seek as for {@link #TIME}.
      */
     MESSAGE
   }
@@ -83,16 +81,13 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
     return new SeekTarget(Kind.COUNT, messages, 0, 0);
   }
 
-  /**
-   * The first message at this time or later, in each partition. The time must be between 1970 and
-   * 2262.
-   */
+  /** The first message at or after this time (1970 to 2262), in each partition. */
   public static SeekTarget time(Instant time) {
     long nanos = Math.addExact(time.getEpochSecond() * 1_000_000_000, time.getNano());
     return new SeekTarget(Kind.TIME, 0, nanos, 0);
   }
 
-  /** A specific message; the other partitions start at its publish time. */
+  /** Targets a specific message. All other partitions seek to that message's publish time. */
   public static SeekTarget message(int partition, long offset, long nanos) {
     return new SeekTarget(Kind.MESSAGE, offset, nanos, partition);
   }

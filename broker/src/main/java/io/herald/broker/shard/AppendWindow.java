@@ -5,6 +5,7 @@ import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.publish.AppendSender;
 import io.herald.cluster.runtime.SendWindow;
+import io.herald.cluster.runtime.Timeouts;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Iterator;
@@ -30,10 +31,10 @@ final class AppendWindow {
   private long lastToken;
 
   /**
-   * The token of the first append that the partition returned unstored because it was stopping. The
-   * partition writes none of the later appends.
+   * The token of the first append that the partition sent back because it is stopping. The
+   * partition stores no appends with higher tokens.
    */
-  private long firstRejectedToken = Long.MAX_VALUE;
+  private long firstReturnedToken = Long.MAX_VALUE;
 
   private record Outstanding(Append append, long deadlineNanos) {
     int bytes() {
@@ -41,17 +42,12 @@ final class AppendWindow {
     }
   }
 
-  /**
-   * The size of an append, plus an allowance for the publisher name and keys that are sent with it.
-   */
+  /** The size of an append, plus an allowance for its publisher's name and its keys. */
   static int bytesOf(Append append) {
     return append.sizeBytes() + AppendSender.APPEND_BYTES;
   }
 
-  /**
-   * Creates a window. The caller must pass the partition's replies, which {@code answers} receives,
-   * to {@link #answered}.
-   */
+  /** The caller must pass the replies that {@code answers} receives to {@link #answered}. */
   AppendWindow(RemoteSettings settings, ActorRef<AppendReply> answers, Consumer<Append> sender) {
     this.answers = answers;
     this.settings = settings;
@@ -61,7 +57,7 @@ final class AppendWindow {
 
   /** Adds an append, which is sent immediately or after earlier ones complete. */
   void add(Append append, long nowNanos) {
-    waiting.add(new Outstanding(append, nowNanos + settings.appendDeadline().toNanos()));
+    waiting.add(new Outstanding(append, nowNanos + Timeouts.APPEND.toNanos()));
     sendNext(nowNanos);
   }
 
@@ -82,7 +78,7 @@ final class AppendWindow {
     }
     sentBytes -= answered.bytes();
     if (reply instanceof AppendReply.TopicGone) {
-      firstRejectedToken = Math.min(firstRejectedToken, reply.token());
+      firstReturnedToken = Math.min(firstReturnedToken, reply.token());
     }
     answered.append().replyTo().tell(reply.withToken(answered.append().token()));
   }
@@ -107,26 +103,25 @@ final class AppendWindow {
     sendNext(nowNanos);
   }
 
-  /** Returns unsent appends to their publishers. */
+  /** Returns unsent appends to their publishers, which resend them to the new leader. */
   void returnWaiting() {
     waiting.forEach(each -> each.append().redirect());
     waiting.clear();
   }
 
-  /** Whether all appends have completed. */
   boolean isEmpty() {
     return sent.isEmpty() && waiting.isEmpty();
   }
 
   /**
-   * Called when the partition has stopped on the remote node. Appends that it cannot have written
-   * are returned, to be retried at its new location. For the others, the outcome is unknown. If the
-   * topic has been deleted, all appends are returned, because anything they stored is gone too.
+   * Fails all appends, because the partition has stopped on the remote node. Publishers are told to
+   * retry the appends that were definitely not stored. For the others, the outcome is unknown. If
+   * the topic was deleted, all appends can be retried, because any stored messages are gone too.
    */
   void partitionGone(boolean isDeleted, String reason) {
     sent.forEach(
         (token, each) -> {
-          if (isDeleted || token > firstRejectedToken) {
+          if (isDeleted || token > firstReturnedToken) {
             each.append().redirect();
           } else {
             each.append().failWithUnknownOutcome(reason);

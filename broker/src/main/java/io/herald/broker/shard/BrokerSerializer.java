@@ -129,7 +129,6 @@ public final class BrokerSerializer extends SerializerWithStringManifest
     }
   }
 
-  /** Configures Jackson for inter-node messages: CBOR, based on record components. */
   private static ObjectMapper mapper(ActorRefResolver refs) {
     CBORFactory cbor =
         CBORFactory.builder()
@@ -230,7 +229,7 @@ public final class BrokerSerializer extends SerializerWithStringManifest
       ClientStats stats = new ClientStats(remoteAddress, identity, connectedAt);
       stats.auth(auth);
       stats.transport(transport);
-      stats.phase(SessionPhase.SUBSCRIBED); // only subscribed clients are sent
+      stats.phase(SessionPhase.SUBSCRIBED); // only subscribers are sent to other nodes
       return stats;
     }
   }

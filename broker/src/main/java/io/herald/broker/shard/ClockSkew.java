@@ -30,10 +30,7 @@ final class ClockSkew {
     this.warnings = warnings;
   }
 
-  /**
-   * A lower bound on how many milliseconds a peer's clock is ahead of this node's; 0 if it is not
-   * ahead.
-   */
+  /** A lower bound on how far a peer's clock is ahead of this node's; 0 if it is not ahead. */
   synchronized long leadMillis(String address) {
     Peer peer = peers.get(address);
     return peer == null ? 0 : Math.max(0, peer.skewMillis());
@@ -42,7 +39,8 @@ final class ClockSkew {
   /**
    * Records another node's timestamp, in milliseconds since the epoch.
    *
-   * @param ownLeadMillis how far the sender finds this node's clock ahead; see {@link #leadMillis}
+   * @param ownLeadMillis how far this node's clock is ahead of the sender's, as measured by the
+   *     sender; see {@link #leadMillis}
    */
   synchronized void recordTimestamp(String address, long sentMillis, long ownLeadMillis) {
     long apparent = sentMillis - NodeClock.millis();

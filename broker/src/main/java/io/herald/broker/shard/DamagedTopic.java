@@ -12,9 +12,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Repairs the state of a topic whose log in the embedded store is damaged. A channel may be missing
- * because recovery skipped its creation event, and the partitions would interpret that as a
- * deletion.
+ * Repairs the state of a topic whose log in the embedded store is damaged. If recovery skipped the
+ * event that created a channel, the topic no longer lists that channel. Without the repair, the
+ * partitions would delete the channel.
  */
 final class DamagedTopic {
   private DamagedTopic() {}
@@ -42,9 +42,8 @@ final class DamagedTopic {
         state = state.apply(new TopicEvent.ChannelCreated(channel));
       }
     }
-    // Lost events lower the topic's revision, which counts events. Raise it if it is
-    // below the manifest's revision, because the partition could otherwise delete
-    // channels that were created at a higher revision.
+    // The revision counts the topic's events, so lost events make it too low. Raise it
+    // above the manifest's revision. Otherwise the partition could delete newer channels.
     return state.revision() < manifest.revision()
         ? state.recoveredAt(NodeClock.millis(), state.spec())
         : state;

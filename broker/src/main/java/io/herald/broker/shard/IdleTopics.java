@@ -10,6 +10,7 @@ import io.herald.broker.partition.TopicContext;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
@@ -23,31 +24,18 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Passivates topics early, without waiting for their idle timeout: right after the loader has
- * started them, and before a planned leadership transfer. Also finds the passivated topics that
- * must start again. Thread-safe.
+ * Stops (passivates) unused topics before their idle timeout: right after background loading, and
+ * before a leadership transfer. Also finds the stopped topics that have work again. Thread-safe.
  */
 final class IdleTopics implements TopicLoader.Activity {
-  /**
-   * Up to this many partitions, early passivation is not worthwhile, because they neither delay a
-   * leadership transfer nor use much memory.
-   */
+  /** Topics are passivated early only if the node has more partitions than this. */
   static final int FEW = 64;
 
   private static final int AT_ONCE = 32;
   private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(1);
 
-  /**
-   * After an election, background loading is delayed this long, so that topics with waiting clients
-   * get the CPU first.
-   */
+  /** Delays background loading after an election, so that topics with clients load first. */
   private static final Duration HEAD_START = Duration.ofSeconds(3);
-
-  /**
-   * Time limit for passivating unused topics before a leadership transfer, which leaves a stopping
-   * node enough time for the transfers themselves.
-   */
-  private static final Duration PREPARATION_MAX = Duration.ofSeconds(6);
 
   /** The idle timeout is divided by this when topics are passivated early. */
   private static final int EARLY_DIVISOR = 15;
@@ -75,7 +63,7 @@ final class IdleTopics implements TopicLoader.Activity {
 
   @Override
   public Duration found(List<TopicName> topics, List<String> logs) {
-    if (isShared) { // with the embedded store, this happens during startup
+    if (isShared) { // with the embedded store, the node makes these calls at startup
       shared.heap().loading(logs);
       shared.listener().topicsFound(topics);
     }
@@ -114,8 +102,9 @@ final class IdleTopics implements TopicLoader.Activity {
   }
 
   /**
-   * Passivates a topic that the loader has started, if it is idle. After an election, a node with
-   * few partitions keeps them running, because their consumers are likely to return.
+   * Stops a topic that was started in the background, if it is idle. However, a node with few
+   * partitions keeps the topics that it loaded after an election, because their consumers are
+   * likely to return.
    */
   @Override
   public CompletionStage<?> started(TopicName topic, boolean isDue) {
@@ -124,13 +113,12 @@ final class IdleTopics implements TopicLoader.Activity {
         : CompletableFuture.completedFuture(Done.getInstance());
   }
 
-  /**
-   * Stops the unused topics of the selected partitions; topics in use keep running. Never fails.
-   */
+  /** Stops the unused topics of the partitions that are about to move. Never fails. */
   CompletionStage<Done> prepareTransfer(Predicate<TopicOrPartition> isMoving) {
     var prepared =
         NodeRuntime.current()
-            .completeAfter(PREPARATION_MAX, new CompletableFuture<>(), Done.getInstance());
+            .completeAfter(
+                Timeouts.TRANSFER_PREPARATION, new CompletableFuture<>(), Done.getInstance());
     var unused =
         passivate(isMoving, () -> !prepared.isDone() && shared.activity().runningCount() > FEW)
             .thenRun(() -> prepared.complete(Done.getInstance()));

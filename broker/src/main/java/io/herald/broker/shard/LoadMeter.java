@@ -12,10 +12,7 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 import java.util.function.ToIntFunction;
 
-/**
- * Measures the load of this node's partitions by comparing the /stats counters with their previous
- * values. Thread-safe.
- */
+/** Measures the load of this node's partitions from the growth of their counters. Thread-safe. */
 public final class LoadMeter {
   private static final double BYTES_PER_MESSAGE = 1024;
   private static final double NANOS_PER_SECOND = 1e9;
@@ -25,7 +22,7 @@ public final class LoadMeter {
   private final double idleLoad; // load of an idle partition
   private final long intervalNanos; // minimum time between measurements
   private final LongSupplier nanoTime;
-  private Map<TopicOrPartition, Double> work = Map.of(); // cumulative, in messages
+  private Map<TopicOrPartition, Double> work = Map.of(); // running totals, in messages
   private Map<Integer, Double> shardLoads = Map.of();
   private double load;
   private long measuredAt;
@@ -99,9 +96,8 @@ public final class LoadMeter {
   }
 
   /**
-   * The number of messages that a channel has finished or emptied. Only differences are meaningful:
-   * the result is too low by up to the backlog that the channel started with, so it can be
-   * negative.
+   * A running count of the messages that have left a channel. It has an arbitrary starting value
+   * and can be negative, so only the difference between two calls is meaningful.
    */
   private static long finished(ChannelStats channel, int index) {
     return channel.value(index, MESSAGES)

@@ -21,9 +21,7 @@ import org.slf4j.LoggerFactory;
 public final class MetricsBroadcaster {
   private static final String NAME = "herald-history";
 
-  /**
-   * Maximum number of topics and channels per broadcast (20 KB), which is enough for most nodes.
-   */
+  /** The most topics and channels in one broadcast, which keeps it to about 20 KB. */
   private static final int NAMES_MAX = 1000;
 
   private MetricsBroadcaster() {}
@@ -40,11 +38,7 @@ public final class MetricsBroadcaster {
       String node, MetricsSample step, String address, long sentMillis, long leadMillis)
       implements NodeMessage {}
 
-  /**
-   * Starts sending and receiving; call once per actor system.
-   *
-   * @param others the currently reachable nodes
-   */
+  /** Starts exchanging metrics with the reachable nodes {@code others}. Call it only once. */
   public static void start(
       ActorSystem<?> system, MetricsHistory history, Supplier<List<Address>> others) {
     ClockSkew skew = new ClockSkew(LoggerFactory.getLogger(ClockSkew.class)::warn);

@@ -53,18 +53,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   public record Locate(long incarnation, ActorRef<TopicGateway.Located> replyTo)
       implements Command, NodeMessage {}
 
-  /**
-   * Forwards a command to the partition as soon as it is ready.
-   *
-   * @param incarnation the topic's incarnation; the command is rejected if the partition belongs to
-   *     a different incarnation
-   */
+  /** Forwards a command to the partition, or rejects it if the topic has been re-created. */
   public record Forward(long incarnation, PartitionProtocol.Command command)
       implements Command, NodeMessage {}
 
-  /**
-   * Asks what the partition knows about its topic, without starting it; see {@link RecoveredShard}.
-   */
+  /** Asks what the partition knows about its topic, without starting it. */
   record Inspect(long incarnation, ActorRef<Inspected> replyTo)
       implements Command, ShardHost.Urgent {}
 
@@ -100,11 +93,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     INSTANCE
   }
 
-  /**
-   * Confirms that the shard host is now buffering new commands, and that all earlier commands have
-   * arrived, so the passivation can proceed.
-   */
-  private record Held(PartitionProtocol.Passivate command) implements Command {}
+  /** Signals that passivation can start, because the shard host now buffers all new commands. */
+  private record CommandsBuffered(PartitionProtocol.Passivate command) implements Command {}
 
   private enum OrphanCheck implements Command {
     INSTANCE
@@ -139,8 +129,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   private TopicState described; // null while ASKING
   private Phase phase = Phase.ASKING;
   private ActorRef<TopicProtocol.Command> fromPartition; // null while ASKING
-  private boolean hasHeardFromTopic; // since the last orphan check
-  private boolean isHolding;
+  private boolean hasHeardFromTopic; // reset by each OrphanCheck
+  private boolean isPassivating;
   private boolean isPassivated;
   private int retries;
 
@@ -161,14 +151,13 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     describe();
   }
 
-  /** Creates a partition of a shard that this node leads. */
   static Behavior<Command> create(
       TopicContext shared, TopicName topic, int index, LeaderEpoch leaderEpoch, Shards shards) {
     return Behaviors.setup(
         context -> new PartitionEntity(context, shared, topic, index, leaderEpoch, shards));
   }
 
-  /** Fails this actor if the partition fails. The {@link ShardHost} restarts it. */
+  /** Fails if the child partition fails, so that the {@link ShardHost} restarts this actor. */
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal instanceof ChildFailed failed) {
@@ -201,8 +190,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       return onPartition(from.message());
     } else if (command instanceof Inspect inspect) {
       onInspect(inspect);
-    } else if (command instanceof Held held) {
-      partition.tell(held.command().withReplyTo(fromPartition));
+    } else if (command instanceof CommandsBuffered buffered) {
+      partition.tell(buffered.command().withReplyTo(fromPartition));
     } else if (command == OrphanCheck.INSTANCE) {
       onOrphanCheck();
     } else if (command == Leave.INSTANCE) {
@@ -217,10 +206,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     return this;
   }
 
-  /**
-   * Handles the topic's reply. The topic may have been deleted, or even re-created, since its first
-   * reply.
-   */
+  /** Handles the topic's reply to a query for its state. Stops if it was deleted or re-created. */
   private Behavior<Command> onDescription(TopicProtocol.Description description) {
     if (described != null && !described.isLive()) {
       return this; // let the purge complete
@@ -236,7 +222,6 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     return answer.topic().incarnation() == described.incarnation() ? this : stop();
   }
 
-  /** Replies to a command that will not be delivered. */
   static void reject(NodeMessage command, String reason) {
     UndeliveredResponder.reject(
         command instanceof Forward forward ? forward.command() : command, reason);
@@ -260,8 +245,8 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   /**
-   * Starts the topic's actor if it has sent nothing since the last check. Only the topic can
-   * passivate a partition, so this partition would run forever if the topic had stopped without it.
+   * Wakes up the topic's actor if it has sent nothing since the last check. Only that actor can
+   * stop an idle partition, so the partition would otherwise run forever.
    */
   private void onOrphanCheck() {
     if (!hasHeardFromTopic && phase == Phase.LIVE && !topic.isEphemeral()) {
@@ -283,11 +268,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
             OrphanCheck.INSTANCE);
   }
 
-  /**
-   * Stops this actor. The shard host buffers later commands until the partition is started again.
-   */
+  /** Stops this actor, and makes the shard host buffer later commands until it starts again. */
   private Behavior<Command> stop() {
-    shards.tell(new ShardHost.Hold(key(), HasLeft.INSTANCE));
+    shards.tell(new ShardHost.Suspend(key(), HasLeft.INSTANCE));
     return Behaviors.stopped();
   }
 
@@ -326,11 +309,11 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
       if (isPassivated) {
         return Behaviors.stopped();
       }
-      isHolding = false;
+      isPassivating = false;
       shards.tell(new ShardHost.Resume(key()));
     } else if (message instanceof TopicProtocol.PartitionReady) {
       onReady();
-    } else if (described.isLive()) { // a deletion is reported only after the purge
+    } else if (described.isLive()) { // for a deleted topic, onPurged() reports instead
       shards.tell(topic, message);
     }
     return this;
@@ -353,7 +336,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
   }
 
   private Behavior<Command> onPurged() {
-    Behavior<Command> stopped = stop(); // first, because the topic may be re-created
+    Behavior<Command> stopped = stop(); // suspend commands before a re-creation is possible
     shared.activity().forget(key());
     shared.stats().removePartition(topic, index, channel -> {});
     shared.heap().release(topic);
@@ -394,9 +377,9 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     if (!isCurrent) {
       UndeliveredResponder.reject(command, "the topic has just been re-created");
     } else if (command instanceof PartitionProtocol.Passivate passivate && !passivate.isQuery()) {
-      if (!isHolding) {
-        isHolding = true;
-        shards.tell(new ShardHost.Hold(key(), new Held(passivate)));
+      if (!isPassivating) {
+        isPassivating = true;
+        shards.tell(new ShardHost.Suspend(key(), new CommandsBuffered(passivate)));
       }
     } else {
       hasHeardFromTopic = true;
@@ -419,10 +402,7 @@ public final class PartitionEntity extends AbstractOnMessageBehavior<PartitionEn
     }
   }
 
-  /**
-   * Returns a reference that the partition uses to confirm a step. The confirmation arrives as the
-   * given command.
-   */
+  /** An address that turns the partition's {@code Done} into this command. */
   private ActorRef<Done> whenDone(Command command) {
     ActorRef<Command> self = getContext().getSelf();
     return getContext().spawnAnonymous(Countdown.one(done -> self.tell(command)));

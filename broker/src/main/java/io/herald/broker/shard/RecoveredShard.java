@@ -47,17 +47,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rebuilds the topics of a shard that has been recovered after losing a majority of its replicas,
- * while this node leads it. Thread-safe.
+ * Rebuilds the topics of a shard that was recovered after losing a majority of its replicas. Runs
+ * on the shard's leader. Thread-safe.
  *
  * <p>The shard may have lost a topic's newest changes, or the whole topic, while the topic's
- * partitions in other shards have lost nothing. If they converged on the stale state, they would
- * delete their channels and abandon their messages. Before such a topic opens, its state is
- * therefore merged once with what its partitions know.
+ * partitions in other shards have lost nothing. If those partitions adopted the stale topic state,
+ * they would delete their channels and abandon their messages. Before such a topic opens, its state
+ * is therefore merged once with what its partitions know.
  *
- * <p>The shard may also have lost its part of a deletion, as shown by the {@link Tombstones} of
- * other partitions. A topic then resumes its deletion, and a partition that no longer belongs to
- * its topic is purged here.
+ * <p>The shard may also have lost the record of a topic's deletion. The {@link Tombstones} of
+ * partitions in other shards reveal this. The deletion is then repeated, and this class purges the
+ * deleted topic's partitions in this shard.
  */
 final class RecoveredShard {
   private static final Logger LOG = LoggerFactory.getLogger(RecoveredShard.class);
@@ -76,7 +76,8 @@ final class RecoveredShard {
   private volatile boolean isStopped;
 
   /**
-   * What the store and the lookup registry knew about the shard's topics after the election.
+   * The shard's topics according to the store and the lookup registry, after this node became
+   * leader.
    *
    * @param deleted the incarnations that have a tombstone
    * @param omitted the shards that were unavailable, so their partitions may be missing
@@ -103,8 +104,7 @@ final class RecoveredShard {
   /**
    * Finds the partitions of the shard's topics, in all shards.
    *
-   * @param missing receives the topics that the shard has lost. Starting such a topic either
-   *     rebuilds it or removes it from the lookup registry
+   * @param missing receives the topics whose state the shard has lost
    */
   void start(
       CurrentPersistenceIdsQuery store,
@@ -150,8 +150,7 @@ final class RecoveredShard {
   }
 
   /**
-   * Builds an {@code Inventory} of the shard's partitions from the store's persistence IDs. Returns
-   * the topics that have partitions or a lookup registry entry, but no stored state.
+   * Builds the inventory. Returns the topics that are announced or have partitions, but no state.
    */
   private Set<TopicName> listed(
       List<String> ids, Predicate<TopicName> isInShard, Set<Integer> unavailableBefore) {
@@ -173,8 +172,7 @@ final class RecoveredShard {
   }
 
   /**
-   * Purges the shard's partitions that belong to deleted topic incarnations. Repeats until a pass
-   * has covered all shards.
+   * Deletes the partitions of deleted topics. Retries until it succeeds with all shards available.
    */
   private void purgeLeftovers(
       CurrentPersistenceIdsQuery store, Predicate<TopicOrPartition> isInShard, int retries) {
@@ -251,7 +249,7 @@ final class RecoveredShard {
     }
   }
 
-  /** See {@link io.herald.broker.topic.Topic.Host#repair}. */
+  /** Returns the topic's stored state, merged with what its partitions know. */
   CompletionStage<TopicState> reconcile(TopicName topic, TopicState stored) {
     CompletableFuture<Inventory> latest = inventory;
     return latest.thenCompose(
@@ -259,7 +257,7 @@ final class RecoveredShard {
           TopicSpec announced = known.announced().getOrDefault(topic, TopicSpec.UNSPECIFIED);
           Optional<String> reason =
               shared.directory().unavailableReason(topic, announced.indexes());
-          if (reason.isPresent()) { // fail, or an unavailable partition could be orphaned
+          if (reason.isPresent()) { // otherwise the rebuilt topic could lack a partition
             return CompletableFuture.failedStage(BrokerException.notStored(reason.get()));
           } else if (!unavailableShards.get().containsAll(known.omitted())) {
             listAgain(latest);
@@ -281,10 +279,7 @@ final class RecoveredShard {
         });
   }
 
-  /**
-   * The partitions of the topic that may exist. Those in {@code listed} may not be all, because a
-   * listing of the store omits any shard whose replicas do not respond.
-   */
+  /** All partitions that the topic may have. {@code listed} omits those in unavailable shards. */
   static Set<PartitionId> candidates(
       TopicName topic, TopicState stored, List<PartitionId> listed, TopicSpec announced) {
     Set<PartitionId> all = new HashSet<>(listed);
@@ -317,11 +312,12 @@ final class RecoveredShard {
   private static TopicState logged(TopicName topic, TopicState stored, TopicState merged) {
     if (!merged.isLive() && !merged.equals(stored)) {
       LOG.warn(
-          "topic {}: the recovery of its Raft group has lost its deletion; resuming it", topic);
+          "topic {}: its deletion was lost in the recovery of its Raft group; deleting it again",
+          topic);
     } else if (hasLostChanges(stored, merged)) {
       LOG.warn(
-          "topic {}: the recovery of its Raft group has lost changes, so it was rebuilt from its"
-              + " partitions. Check its settings and those of its channels",
+          "topic {}: changes were lost in the recovery of its Raft group, so the topic was rebuilt"
+              + " from its partitions. Check its settings and those of its channels",
           topic);
     }
     return merged;
@@ -336,10 +332,11 @@ final class RecoveredShard {
   /**
    * The newest known state of a topic, with every partition and channel that may contain messages.
    *
-   * @param deleted the incarnations that have a tombstone; an incarnation without a tombstone takes
-   *     precedence
+   * @param deleted the topic's incarnations that have a tombstone; an incarnation without a
+   *     tombstone takes precedence over these
    * @param announced the partitions in the lookup registry, including partitions that were lost
-   * @return {@code stored} if the topic does not exist, or has stored its deletion
+   * @return {@code stored} unchanged if the topic does not exist or its deletion is already
+   *     recorded
    */
   static TopicState merge(
       TopicState stored,

@@ -30,9 +30,8 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 
 /**
- * Rebuilds all topics, as {@link RecoveredShard} does, when a replica is converted to an embedded
- * store. Such a disk may have partitions whose topic state is outdated, or is stored only on other
- * nodes.
+ * Rebuilds all topics from their partitions when a replica's disk is converted to an embedded
+ * store, because the topics' own state may be outdated there, or stored only on other nodes.
  *
  * @param system an actor system that has the store as its default plugins, and runs no broker
  * @param damage receives a description of each log that cannot be read
@@ -42,7 +41,7 @@ public record RecoveredStore(ActorSystem<?> system, Consumer<String> damage) {
   private static final Inspected UNREADABLE = new Inspected(true, TopicState.NONE, Set.of(), 0);
 
   /**
-   * Stores a recovered state for each topic. Blocks, and can be repeated.
+   * Rebuilds and stores the state of each topic. Blocks, and is safe to call again.
    *
    * @param ids all persistence IDs of the store
    * @return the topics whose stored state lacked partitions or channels
@@ -91,7 +90,7 @@ public record RecoveredStore(ActorSystem<?> system, Consumer<String> damage) {
     }
   }
 
-  /** Blocking access to an {@link EventKeeper}. Read once before writing. */
+  /** Blocking access to an {@link EventKeeper}. Call {@code read} before the first write. */
   private static final class Log<E, S> implements AutoCloseable {
     private final BlockingQueue<EventKeeper.Reply<S>> replies = new LinkedBlockingQueue<>();
     private final RecoveredStore store;

@@ -29,6 +29,7 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,18 +45,12 @@ import java.util.function.BooleanSupplier;
 public final class RemotePartition extends AbstractOnMessageBehavior<PartitionProtocol.Command> {
   private static final Duration DEADLINE_CHECK = Duration.ofMillis(250);
 
-  /**
-   * Maximum size of a batch, unless a single append is larger; far below the transport's frame
-   * size.
-   */
+  /** The maximum size of a batch of appends. It is far below the transport's frame size limit. */
   private static final int BATCH_BYTES_MAX = 256 << 10;
 
   /** Tells the proxy to stop once its pending appends have replies, and gives the reason. */
   enum End implements PartitionProtocol.Command {
-    /**
-     * The partition has stopped or is no longer used. Its node is alive and will reply to every
-     * pending append.
-     */
+    /** The partition has stopped or is unused. Its node is alive, and replies to every append. */
     ORDERLY,
     /** The partition has been replaced, or cannot be reached. Its node may be dead. */
     LOST
@@ -72,9 +67,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     INSTANCE
   }
 
-  /**
-   * Sent to self when a batch begins, so that the appends already in the mailbox join the batch.
-   */
+  /** Sent to self when a batch begins, so that the appends in the mailbox can still join it. */
   private enum SendBatch implements PartitionProtocol.Command {
     INSTANCE
   }
@@ -116,8 +109,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
   }
 
   /**
-   * Fails the in-flight appends. Also called when the parent stops, for example because this node
-   * no longer uses the topic.
+   * When this actor stops for any reason, fails each in-flight append or returns it for a retry.
    */
   @Override
   public Behavior<PartitionProtocol.Command> onSignal(Signal signal) {
@@ -193,16 +185,15 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
   private void onTick() {
     appends.expire(
         NodeClock.monotonicNanos(),
-        "no response from " + node() + " within " + settings.appendDeadline().toSeconds() + " s");
+        "no response from " + node() + " within " + Timeouts.APPEND.toSeconds() + " s");
     if (appends.isEmpty()) {
       timers.cancel(AppendTick.INSTANCE);
     }
   }
 
   /**
-   * Ends the subscriptions, and stops this proxy once the in-flight appends have replies. {@link
-   * io.herald.broker.api.UndeliveredResponder} replies to commands that reach the other node after
-   * the partition has stopped, and those replies may arrive after the notice that it has stopped.
+   * Ends the subscriptions, and stops this proxy once the in-flight appends have replies. The other
+   * node replies even after the partition has stopped, so those replies may still be on their way.
    */
   private Behavior<PartitionProtocol.Command> onEnd(End how) {
     isGone = true;
@@ -228,10 +219,10 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
 
   /**
    * Connects a local client to a channel on another node, forwarding messages in both directions.
-   * It also detects messages lost between the nodes, such as a RDY whose loss would stall the
-   * consumer forever. Both ends count messages, and compare the counts whenever {@link RemoteWatch}
-   * finds a difference between the two nodes. If they differ, the client's connection resubscribes,
-   * and in-flight messages are redelivered.
+   * It also detects messages lost between the nodes, because a lost RDY, for example, would stall
+   * the consumer forever. This actor and the channel count their messages, and {@link RemoteWatch}
+   * compares the totals per node. If the totals differ, this actor checks its own counts. On a
+   * mismatch, the client's connection resubscribes, and in-flight messages are redelivered.
    *
    * <pre>
    *            ◄── Subscribed, Deliver, … ──               ◄── the same ──
@@ -371,8 +362,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
     }
 
     /**
-     * Handles the subscription's confirmation. A second confirmation means that the subscription
-     * was sent twice and the channel has reset it.
+     * Handles the channel's confirmation of the subscription. A second confirmation means that the
+     * channel received the request twice, and has reset the subscription.
      */
     private Behavior<Object> onSubscribed(Subscribed subscribed) {
       if (channel != null) {

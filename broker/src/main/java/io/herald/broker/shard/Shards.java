@@ -34,6 +34,7 @@ import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -68,18 +69,6 @@ public final class Shards implements Topics.Router, Topic.Host {
   /** Retry interval for requests; longer than partitions usually need to reply. */
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(3);
 
-  /**
-   * The request timeout. It is longer than a failover, but shorter than the callers' own timeouts,
-   * so that callers receive the reason for a failure.
-   */
-  private static final Duration TIMEOUT = Duration.ofSeconds(25);
-
-  /**
-   * The timeout for changes with the embedded store, where no command can be lost and only the disk
-   * can be slow.
-   */
-  private static final Duration DISK_TIMEOUT = Duration.ofSeconds(50);
-
   private record ReadFailure(TopicOrPartition key, String reason) {}
 
   private final ActorSystem<?> system;
@@ -89,13 +78,13 @@ public final class Shards implements Topics.Router, Topic.Host {
   private final ActorRef<ShardHost.Command> host;
   private final ActorRef<Locator.Command> locator;
   private final Map<String, ReadFailure> unreadable = new ConcurrentHashMap<>(); // by topic
-  private final Set<TopicName> unloaded = ConcurrentHashMap.newKeySet(); // filled by expect()
+  private final Set<TopicName> unloaded = ConcurrentHashMap.newKeySet(); // announced, not loaded
   private final Map<Integer, Set<ActorRef<Object>>> gateways =
       new ConcurrentHashMap<>(); // by shard
-  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // if led here
+  private final Map<Integer, RecoveredShard> recovered = new ConcurrentHashMap<>(); // by shard
   private final IdleTopics idle;
   private final Set<Integer> led = ConcurrentHashMap.newKeySet();
-  private final Set<Integer> silent = ConcurrentHashMap.newKeySet(); // shards with a silent leader
+  private final Set<Integer> silent = ConcurrentHashMap.newKeySet(); // leader does not respond
   private volatile boolean isStarted;
   private volatile boolean isLoading;
 
@@ -142,10 +131,7 @@ public final class Shards implements Topics.Router, Topic.Host {
     return !(leadership instanceof SoleLeader);
   }
 
-  /**
-   * Announces the topics of the embedded store, so that clients can look them up before they have
-   * loaded.
-   */
+  /** Registers the stored topics for lookup, so that clients find them while they are loading. */
   public void expect(List<TopicName> stored) {
     unloaded.addAll(stored);
     stored.forEach(shared.listener()::topicOpened);
@@ -154,8 +140,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   /**
    * Runs the stored topics and partitions of each shard while this node leads it.
    *
-   * @param local lists at least the shards that this node leads, without waiting for other nodes
-   * @param all lists all shards
+   * @param local lists the logs of at least this node's shards, without waiting for other nodes
+   * @param all lists the logs of all shards
    * @return completes when the topics of the first shard have started, or have failed to start
    */
   public CompletionStage<Done> start(
@@ -185,7 +171,7 @@ public final class Shards implements Topics.Router, Topic.Host {
 
   /** The shards that can contain topics; empty until this node knows its cluster. */
   public IntStream all() {
-    return IntStream.range(0, leadership.shards()).filter(leadership::holdsTopics);
+    return IntStream.range(0, leadership.shards()).filter(leadership::mayHaveTopics);
   }
 
   /** The shards of a topic's partitions. */
@@ -199,7 +185,6 @@ public final class Shards implements Topics.Router, Topic.Host {
         || leadership.leader(shard).filter(known -> others.contains(known.node())).isPresent();
   }
 
-  /** Whether {@link #start} has been called. */
   public boolean isStarted() {
     return isStarted;
   }
@@ -235,10 +220,10 @@ public final class Shards implements Topics.Router, Topic.Host {
 
   @Override
   public Duration timeout(boolean isChange) {
-    return isChange && !isShared() ? DISK_TIMEOUT : TIMEOUT;
+    return isChange && !isShared() ? Timeouts.DISK_CHANGE : Timeouts.TOPIC_REQUEST;
   }
 
-  /** Throws a {@link BrokerException} before {@link #start}, when the store may appear empty. */
+  /** Rejects requests before {@link #start}, because the store may still appear empty. */
   public void requireStarted() {
     if (!isStarted) {
       throw new BrokerException(
@@ -276,7 +261,12 @@ public final class Shards implements Topics.Router, Topic.Host {
             () ->
                 loader.spawnAnonymous(
                     ReplyCollector.create(
-                        false, TIMEOUT, sender, Optional.of(retry()), unavailable, replyTo)));
+                        false,
+                        Timeouts.TOPIC_REQUEST,
+                        sender,
+                        Optional.of(retry()),
+                        unavailable,
+                        replyTo)));
   }
 
   @Override
@@ -304,8 +294,8 @@ public final class Shards implements Topics.Router, Topic.Host {
     } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
       return DamagedTopic.repair(this, topic, stored);
     } else if (isListed && stored.phase() == TopicState.Phase.NONE) {
-      // Create the topic again: a crash has left its event log empty, but it has
-      // already been announced to lookup clients.
+      // A crash has left the topic's event log empty. Re-create the topic, because clients may
+      // already have found it through lookup.
       var spec = TopicSpec.of(shared.settings().get().cluster().defaultPartitions());
       return CompletableFuture.completedStage(
           stored.apply(new TopicEvent.TopicCreated(NodeClock.millis(), spec)));
@@ -377,17 +367,14 @@ public final class Shards implements Topics.Router, Topic.Host {
     } else if (isShared()) {
       shared.listener().topicAbsent(topic);
     } else if (state.isLive()) {
-      shared.stats().traffic().opened(topic, state.settings()); // even if no client uses it
+      shared.stats().traffic().opened(topic, state.settings()); // also for an unused topic
       shared.stats().expectPartitions(topic, state.spec().indexes());
     } else {
       shared.stats().traffic().closed(topic);
     }
   }
 
-  /**
-   * Records that a partition has stopped. With the embedded store, its counters are kept, because
-   * it can only restart on this node.
-   */
+  /** Drops a stopped partition's counters if the partition may restart on another node. */
   void left(TopicOrPartition partition) {
     if (isShared()) {
       forget(partition);
@@ -413,17 +400,12 @@ public final class Shards implements Topics.Router, Topic.Host {
     locator.tell(update);
   }
 
-  /**
-   * Subscribes a gateway to {@link TopicGateway.LeaderChanged} for the key's shard, until {@link
-   * #unfollow}.
-   *
-   * @return whether this is a new subscription
-   */
+  /** Subscribes a gateway to leader changes of the key's shard; false if already subscribed. */
   boolean follow(TopicOrPartition key, ActorRef<Object> gateway) {
     int shard = shardOf(key);
     boolean isNew =
         gateways.computeIfAbsent(shard, any -> ConcurrentHashMap.newKeySet()).add(gateway);
-    return shard == shardOf(key) ? isNew : follow(key, gateway); // retry after a concurrent split
+    return shard == shardOf(key) ? isNew : follow(key, gateway); // retry after a shard split
   }
 
   void unfollow(ActorRef<Object> gateway) {
@@ -438,10 +420,7 @@ public final class Shards implements Topics.Router, Topic.Host {
     return leadership.unavailableReason(shard);
   }
 
-  /**
-   * The error for clients if a shard's leader is on another node that does not respond to this
-   * node.
-   */
+  /** The error for clients if the shard's leader does not respond to this node. */
   private Optional<String> silentLeader(int shard) {
     return silent.contains(shard) && !led.contains(shard)
         ? leadership
@@ -460,7 +439,7 @@ public final class Shards implements Topics.Router, Topic.Host {
         .collect(Collectors.toSet());
   }
 
-  /** Whether an actor is on a node that is known not to lead its shard anymore. */
+  /** Whether an actor runs on another node that is known to no longer lead the shard. */
   boolean isDeposed(int shard, ActorRef<?> actor) {
     Optional<Endpoint> leader = leadership.leader(shard).map(Leadership.Leader::node);
     return !RemoteWatch.isLocal(actor) // a local actor is stopped when this node resigns

@@ -37,9 +37,9 @@ import java.util.stream.Stream;
  * They minimize size and copying. Never change a released layout; add a new version instead.
  */
 final class StreamLayouts {
-  private static final int BYTES_PER_COMMAND = 2; // minimum: type and one number
+  private static final int BYTES_PER_COMMAND = 2; // the smallest encoded command
 
-  /** The optional parts of an append, as bits. */
+  // The bits that say which optional parts an append has.
   private static final int HAS_DEDUP_KEY = 1;
 
   private static final int HAS_PARTITION_KEYS = 2;
@@ -116,10 +116,7 @@ final class StreamLayouts {
     items.forEach(item -> write.accept(item, out));
   }
 
-  /**
-   * Reads a non-empty list. It is not preallocated, because the count in the input cannot be
-   * trusted.
-   */
+  /** Reads a non-empty list, without preallocating it, because the count cannot be trusted. */
   private static <T> List<T> list(WireReader in, Supplier<T> read) {
     int count = in.unsignedInt();
     if (count == 0) {
@@ -276,7 +273,7 @@ final class StreamLayouts {
     }
   }
 
-  /** Reads a delivery, whose slices are adjacent in one array. */
+  /** Reads a batch of message frames for a consumer. All of its slices share one byte array. */
   private static Deliver deliver(WireReader in) {
     int partition = in.unsignedInt();
     byte[] frames = in.frames();

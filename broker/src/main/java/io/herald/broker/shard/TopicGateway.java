@@ -49,10 +49,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   /** The location of a ready partition; the reply to {@link PartitionEntity.Locate}. */
   record Located(int index, ActorRef<PartitionProtocol.Command> partition) implements NodeMessage {}
 
-  /**
-   * The leader of a shard with this topic or one of its partitions has changed, or the shard may
-   * have split.
-   */
+  /** A shard that contains this topic or one of its partitions has a new leader, or has split. */
   record LeaderChanged(int shard) {}
 
   private record TopicEnded(ActorRef<TopicProtocol.Command> topic) {}
@@ -67,10 +64,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   /**
-   * A located partition.
+   * A partition whose location is known.
    *
    * @param actor the partition itself, on any node
-   * @param local what this node's clients use: the same actor, or its {@link RemotePartition}
+   * @param local what this node's clients use: the same actor, or a proxy for it
    */
   private record Route(ActorRef<PartitionProtocol.Command> actor, PartitionRef local) {}
 
@@ -87,7 +84,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   private boolean areRequestsUrgent;
   private Optional<Topics.Creation> creation; // if empty, a missing topic is treated as deleted
   private boolean isOpen; // whether the topic was last reported as open
-  private boolean isReleased; // if true, only waits for its proxies to stop
+  private boolean isReleased; // the gateway stops as soon as its proxies have stopped
   private int proxies;
 
   private TopicGateway(
@@ -130,10 +127,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     return isReleased && proxies == 0 ? Behaviors.stopped() : this;
   }
 
-  /**
-   * Whether the topic was re-created or has lost partitions in a recovery. Both require a new
-   * gateway.
-   */
+  /** Whether the topic was re-created or has lost partitions, so that this gateway must stop. */
   private boolean isRecreation(Object message) {
     return message instanceof TopicProtocol.Attached attached
         && latest != null
@@ -146,10 +140,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     if (message instanceof TopicProtocol.Attached attached) {
       onAttached(attached);
     } else if (message instanceof TopicProtocol.Rejected rejected) {
-      creation = Optional.empty(); // the client that wanted to create it was rejected
+      creation = Optional.empty(); // stop asking for the topic to be created
       report(new TopicsProtocol.OpenRejected(rejected.reason()));
     } else if (message instanceof TopicProtocol.NotCreated rejected) {
-      report(new TopicsProtocol.OpenRejected(rejected.reason())); // consumers keep waiting
+      report(new TopicsProtocol.OpenRejected(rejected.reason())); // subscriptions stay pending
     } else if (message instanceof Located located) {
       onLocated(located);
     } else if (message instanceof TopicEnded ended) {
@@ -175,10 +169,7 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     }
   }
 
-  /**
-   * When the gateway stops, cancels its route lookups and actor watches, and rejects the waiting
-   * subscriptions.
-   */
+  /** On stop, cancels all lookups and watches, and rejects the waiting subscriptions. */
   @Override
   public Behavior<Object> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
@@ -245,19 +236,18 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   /**
-   * Whether a partition must not be used yet, because the topic's actor has not been located and
-   * this node would miss changes to the topic. This applies only to partitions in the topic's own
-   * shard. Partitions in other shards must stay available while the topic's shard fails over.
+   * Whether a partition must not be used until the topic's actor is located. Without that actor,
+   * this node would miss changes to the topic. Only partitions in the topic's own shard wait, so
+   * that the others stay available while that shard fails over.
    */
   private boolean awaitsTopic(int index) {
     return topic == null && shardOf(index) == shards.shardOf(TopicOrPartition.of(name));
   }
 
   /**
-   * Whether the topic can be reported as open. It opens once, for at least one shard, all of the
-   * topic's partitions in that shard are located. A shard's partitions start together, and waiting
-   * for all of them keeps publishers from switching partitions right away. The topic then stays
-   * open while any partition is reachable.
+   * Whether clients can use the topic. To open the topic, all of its partitions in at least one
+   * shard must be located, so that publishers do not switch partitions right away. Once the topic
+   * is open, one reachable partition is enough.
    */
   private boolean isUsable() {
     Set<Integer> incomplete = new HashSet<>();
@@ -350,9 +340,8 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
   }
 
   /**
-   * Rejects the subscriptions that are waiting for a partition in an unavailable shard. A client's
-   * initial SUB then fails, whereas the connection of an established consumer resubscribes and
-   * keeps waiting.
+   * Rejects the subscriptions that wait for a partition in an unavailable shard. A new client's SUB
+   * then fails, whereas an established consumer's connection subscribes again.
    */
   private void rejectSubscriptions(int shard, String reason) {
     for (TopicProtocol.Subscribe each : List.copyOf(unlocated)) {

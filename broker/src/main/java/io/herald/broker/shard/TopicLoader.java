@@ -38,12 +38,10 @@ import java.util.stream.Stream;
 
 /**
  * Starts topics that no client has asked for: once after an election, to learn their statistics and
- * due times, and whenever a passivated topic has work. A topic that a client requests bypasses this
- * actor.
+ * deadlines, and whenever a passivated topic has work.
  *
  * <p>There may be thousands of topics, so they start in small batches and are passivated again
- * immediately. While the node has clients, each batch is followed by a pause as long as the batch
- * took.
+ * immediately. While the node has clients, each batch is followed by a pause of equal length.
  */
 final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
 
@@ -56,8 +54,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /** The running and passivated topics of the node. */
   interface Activity {
     /**
-     * Reports the stored topics of the shards that this node has just become the leader of; returns
-     * how long to wait before starting them.
+     * Reports the topics in the shards that this node has just begun to lead. Returns how long to
+     * wait before starting these topics.
      *
      * @param logs the persistence IDs of the topics, partitions and cursors that this node leads
      */
@@ -72,10 +70,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     /** Whether clients need the CPU. */
     boolean shouldYield();
 
-    /**
-     * Called after the loader has started a topic, to passivate it again if it is idle. Completes
-     * soon, and never fails. Thread-safe.
-     */
+    /** Passivates a just started topic if it is idle. Thread-safe; the result never fails. */
     CompletionStage<?> started(TopicName topic, boolean isDue);
   }
 
@@ -84,17 +79,10 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /** This node has been elected for a shard, or has resigned. */
   record Leads(int shard, boolean isLeader) implements Command {}
 
-  /**
-   * Asks the loader to start topics whose stored state was lost in a recovery, so that they are
-   * rebuilt; see {@link RecoveredShard}.
-   */
+  /** Lists topics whose stored state was lost in a disaster recovery. Starting them rebuilds it. */
   record Missing(Set<TopicName> topics) implements Command {}
 
-  /**
-   * The result of listing the store's persistence IDs. {@code logs} has the IDs in all shards that
-   * this node leads, {@code shards} are the shards listed for the first time, and {@code failure}
-   * is null on success.
-   */
+  /** The result of listing persistence IDs after this node became the leader of the shards. */
   private record Listed(Set<Integer> shards, List<String> logs, Throwable failure)
       implements Command {}
 
@@ -109,15 +97,12 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     RETRY
   }
 
-  /** A topic to start. It is skipped if this node no longer leads any of {@code shards}. */
+  /** A topic to start. It is skipped if this node now leads none of the {@code shards}. */
   private record Start(TopicName topic, Set<Integer> shards, boolean isDue) {}
 
   static final int BATCH = 16;
 
-  /**
-   * The maximum number of topics that are starting at once, including slow topics left over from
-   * earlier batches.
-   */
+  /** Limits the topics that are starting at once, including slow ones from earlier batches. */
   static final int STARTING_MAX = 3 * BATCH;
 
   private static final Duration BATCH_TIMEOUT = Duration.ofSeconds(1);
@@ -170,9 +155,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   /**
    * Creates the actor.
    *
-   * @param loaded completes when all topics of the first election have started, or have failed to
-   *     start
-   * @param loading is told whether topics of any election have yet to start
+   * @param loaded completes once the topics found after the first election have started or failed
+   * @param loading is told whether stored topics are still waiting for their first start
    */
   static Behavior<Command> create(
       CurrentPersistenceIdsQuery store,
@@ -226,7 +210,7 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
             || !unloaded.isEmpty()
             || starting.stream().anyMatch(each -> !each.isDue());
     loading.accept(isLoading);
-    if (!isLoading && hasLed) { // even if this node lost all its shards during loading
+    if (!isLoading && hasLed) {
       activity.loaded();
     }
     if (!isLoading && !led.isEmpty()) {
@@ -266,8 +250,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   }
 
   /**
-   * Queues the listed topics. A partition is started through its topic. Topics led by other nodes
-   * come last, because any of them that is failing over blocks a slot in the batch.
+   * Queues the listed topics for starting; each topic then starts its own partitions. Topics led by
+   * other nodes are queued last, because a failover there would delay the rest of the queue.
    */
   private void onListed(Listed listed) {
     isListing = false;
@@ -337,8 +321,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
   }
 
   /**
-   * Starts the next batch of topics. Takes both passivated topics that have work and topics not
-   * loaded since an election, so that neither kind can starve the other.
+   * Starts the next batch of topics. Half of the batch is reserved for passivated topics with due
+   * work, and half for topics that have not been loaded yet, so that neither kind starves.
    */
   private void startBatch() {
     batchNanos = NodeClock.monotonicNanos();
@@ -370,8 +354,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     Consumer<StatusReply<PartitionResults>> next =
         reply -> {
           if (reply.isSuccess()
-              || (reply.getError() instanceof BrokerException rejection
-                  && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND)) {
+              || (reply.getError() instanceof BrokerException error
+                  && error.reason() == BrokerException.Reason.TOPIC_NOT_FOUND)) {
             var unused =
                 activity
                     .started(start.topic(), start.isDue())

@@ -33,9 +33,9 @@ public final class ArchiveStats {
   private record Failure(String reason, long nanos) {}
 
   /**
-   * How long a failure is reported; longer than the pauses between retries. A failure must expire,
-   * because some operations, such as a read for a client's request, are never retried, so no
-   * success would clear it.
+   * How long a failure is reported, which is longer than the pause between retries. Failures must
+   * expire because some operations, such as a client's read, are never retried and so never clear
+   * their failure.
    */
   private static final long ERROR_NANOS = Duration.ofMinutes(3).toNanos();
 
@@ -68,20 +68,15 @@ public final class ArchiveStats {
   }
 
   /**
-   * Records an ongoing archive problem, which is reported until it is replaced for the same {@code
-   * subject}; an empty string clears it.
-   *
-   * @return whether this is a change
+   * Sets an ongoing problem of a subject, such as a partition. An empty string clears the problem.
+   * Returns whether anything has changed.
    */
   public boolean setProblem(Object subject, String problem) {
     String before = problem.isEmpty() ? problems.remove(subject) : problems.put(subject, problem);
     return !problem.equals(before == null ? "" : before);
   }
 
-  /**
-   * A lasting problem if there is one; otherwise the reason for a recent failure, unless the same
-   * kind of operation has since succeeded.
-   */
+  /** A problem set by {@code setProblem}, or else a recent failure that no success has cleared. */
   public Optional<String> error() {
     return problems.values().stream().sorted().findFirst().or(this::recentFailure);
   }

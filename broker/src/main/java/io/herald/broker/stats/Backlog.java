@@ -4,8 +4,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a node knows about a channel's backlog in addition to its counters; used to diagnose the
- * backlog.
+ * The facts, beyond its counters, that help to explain a channel's backlog.
  *
  * @param readyCount the sum of the consumers' ready counts on this node
  * @param isPolled whether an HTTP consumer, which has no lasting connection, has polled recently

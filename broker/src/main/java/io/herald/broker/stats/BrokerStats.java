@@ -24,10 +24,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/**
- * A node's statistics for /stats. They are always current and can be read without querying an
- * actor.
- */
+/** A node's statistics for /stats, which any thread can read without querying an actor. */
 public final class BrokerStats {
   private final Instant startedAt;
   private final ConcurrentNavigableMap<TopicName, TopicStats> topics =
@@ -52,11 +49,8 @@ public final class BrokerStats {
   private volatile Optional<MetricsHistory> metricsHistory = Optional.empty();
 
   /**
-   * Creates counters.
-   *
-   * @param memQueueSize number of waiting messages that nsqd would keep in memory for each topic
-   *     and channel. Like nsqd, Herald reports the rest as {@code backend_depth}, because alerts
-   *     rely on it
+   * {@code memQueueSize} is how many waiting messages nsqd would keep in memory for each topic and
+   * channel. Like nsqd, Herald reports the rest as {@code backend_depth}, which alerts rely on.
    */
   public BrokerStats(Instant startedAt, int memQueueSize) {
     this(startedAt, memQueueSize, new PublishTraffic());
@@ -82,7 +76,10 @@ public final class BrokerStats {
     return topics.values().stream().filter(topic -> !topic.isLoading()).toList();
   }
 
-  /** Whether stored topics may be missing, because the node has just started or been elected. */
+  /**
+   * Whether the stats may still lack some topics, because the node has just started or been
+   * elected.
+   */
   public boolean isLoading() {
     return isLoading.getAsBoolean();
   }
@@ -91,7 +88,7 @@ public final class BrokerStats {
     isLoading = condition;
   }
 
-  /** The topics that have unfinished messages or messages waiting for a channel. */
+  /** The topics that have queued, in-flight or deferred messages. */
   public List<TopicName> unfinished() {
     return topics.values().stream()
         .filter(TopicStats::hasUnfinished)
@@ -100,28 +97,24 @@ public final class BrokerStats {
   }
 
   /**
-   * Records that a channel is loading its cursor. The channel reports a depth of zero until it has
-   * loaded.
+   * Records that a channel is loading its cursor. The channel's depth is reported as zero
+   * meanwhile.
    *
-   * @return a callback to run when the channel's counters are set, or loading has failed; may be
-   *     run repeatedly
+   * @return an idempotent callback to run when the channel's counters are set, or loading has
+   *     failed
    */
   public Runnable channelIsLoading(TopicName topic, ChannelName channel, int partition) {
-    TopicStats owner = topic(topic);
+    TopicStats stats = topic(topic);
     CompletableFuture<Void> loaded = new CompletableFuture<>();
     loading.add(loaded);
     return () -> {
-      owner.channelLoaded(channel, partition);
+      stats.channelLoaded(channel, partition);
       loading.remove(loaded);
       loaded.complete(null);
     };
   }
 
-  /**
-   * Notes that a channel cannot load its cursor, so that its depth of zero is not a real count.
-   *
-   * @param channel identifies the channel's actor
-   */
+  /** Records that a channel cannot load its cursor, so its reported depth of zero is unreliable. */
   public void channelIsUnreadable(Object channel, TopicName topic) {
     unreadableChannels.put(channel, topic);
   }
@@ -131,10 +124,7 @@ public final class BrokerStats {
     unreadableChannels.remove(channel);
   }
 
-  /**
-   * Whether the given topic, or any topic if none is given, has a channel that cannot load its
-   * cursor.
-   */
+  /** Whether this topic (if empty, any topic) has a channel that cannot load its cursor. */
   public boolean hasUnreadableChannel(Optional<TopicName> topic) {
     return topic.map(unreadableChannels::containsValue).orElse(!unreadableChannels.isEmpty());
   }
@@ -154,10 +144,7 @@ public final class BrokerStats {
     return topic(topic).partition(index);
   }
 
-  /**
-   * Like {@link #partition}, but a new topic is not reported until it has {@linkplain
-   * TopicStats#partitionLoaded loaded}.
-   */
+  /** Like {@link #partition}, but hides a new topic from /stats until it has loaded. */
   public synchronized Counts startingPartition(TopicName topic, int index) {
     return topics
         .compute(
@@ -184,7 +171,7 @@ public final class BrokerStats {
   /**
    * Removes a partition that has left the node, and also its topic if no other partition remains.
    *
-   * @param ifLast see {@link TopicStats#close}
+   * @param ifLast receives each channel that has no partition left on this node
    */
   public synchronized void removePartition(
       TopicName topic, int index, Consumer<ChannelName> ifLast) {
@@ -197,10 +184,7 @@ public final class BrokerStats {
     }
   }
 
-  /**
-   * All TCP connections. The ones that have {@link ClientStats#published} appear as producers in
-   * /stats.
-   */
+  /** All TCP connections. Those that have published appear as producers in /stats. */
   public Collection<ClientStats> connections() {
     return connections.values().stream()
         .filter(each -> each.protocol() == ClientConnection.Protocol.TCP)

@@ -16,10 +16,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-/**
- * One channel's entry in /stats. The channel has one actor per partition, and each writes its own
- * counters.
- */
+/** One channel's entry in /stats. Each of its partitions writes separate counters. */
 public final class ChannelStats extends PartitionedCounts {
   private static final List<Double> DELAY_QUANTILES = List.of(0.5, 0.95, 0.99);
 
@@ -39,10 +36,7 @@ public final class ChannelStats extends PartitionedCounts {
   final MetricsSampler.Last lastFinished = new MetricsSampler.Last();
   final TrendRecorder trends = new TrendRecorder();
 
-  /**
-   * The time from when a message is published or due until its FIN; see {@link
-   * MessageTimes#finished}.
-   */
+  /** The time from when a message is published or due until its FIN. */
   public final LatencyWindow finishDelays =
       new LatencyWindow(DELAY_QUANTILES, Duration.ofMinutes(10), 2);
 
@@ -81,7 +75,7 @@ public final class ChannelStats extends PartitionedCounts {
     paused = nowPaused;
   }
 
-  /** What the channel is ordered by, either by its setting or because its topic is ordered. */
+  /** The channel's effective ordering, from its own setting or from its ordered topic. */
   public OrderBy orderBy() {
     return orderBy;
   }
@@ -99,10 +93,7 @@ public final class ChannelStats extends PartitionedCounts {
     isConfirmed = isEverywhere;
   }
 
-  /**
-   * The portion of {@link Count#DEPTH} that nsqd would have in its disk queue; see {@link
-   * BrokerStats}.
-   */
+  /** The part of {@link Count#DEPTH} that nsqd would have in its disk queue. */
   public long backendDepth() {
     return name.isEphemeral() ? 0 : Math.max(0, value(Count.DEPTH) - memQueueSize);
   }
@@ -117,10 +108,7 @@ public final class ChannelStats extends PartitionedCounts {
     polledNanos = OptionalLong.of(NodeClock.monotonicNanos());
   }
 
-  /**
-   * The data for diagnosing the backlog; empty if no message is unfinished and none was finished
-   * recently.
-   */
+  /** Diagnostics that help to explain the backlog; empty if the channel is empty and idle. */
   public Optional<Backlog> backlog() {
     Optional<Backlog.Trend> trend = trends.trend();
     if (unfinished() == 0 && trend.filter(known -> known.outRate() > 0).isEmpty()) {
@@ -140,7 +128,6 @@ public final class ChannelStats extends PartitionedCounts {
     return partitions(Priority.LOW).mapToLong(index -> value(index, Count.DEPTH)).sum();
   }
 
-  /** Unfinished messages in one partition. */
   public long unfinished(int partition) {
     return value(partition, Count.DEPTH)
         + value(partition, Count.IN_FLIGHT)
@@ -157,7 +144,6 @@ public final class ChannelStats extends PartitionedCounts {
     return latency;
   }
 
-  /** The end-to-end latencies of the channel. */
   public LatencyWindow.Summary latency() {
     return LatencyWindow.sum(latencyWindow().toList(), NodeClock.monotonicNanos());
   }
@@ -182,10 +168,8 @@ public final class ChannelStats extends PartitionedCounts {
   }
 
   /**
-   * Adds a consumer that has subscribed to a partition.
-   *
-   * @return the stats object to update. A remote connection supplies a new one for each partition,
-   *     and only the first is retained
+   * Adds a consumer that has subscribed to a partition, and returns the stats object to update. A
+   * connection that consumes several partitions gets the same object for all of them.
    */
   public ClientStats add(long connectionId, int partition, ClientStats client) {
     return clients

@@ -5,9 +5,7 @@ import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/**
- * An open connection of a publisher or consumer, which an operator can list and close. Thread-safe.
- */
+/** An open client connection, which an operator can list and close. Thread-safe. */
 public final class ClientConnection {
   private final long id;
   private final Protocol protocol;
@@ -28,12 +26,7 @@ public final class ClientConnection {
 
   private record Sample(Instant at, long published, long delivered) {}
 
-  /**
-   * Describes a connection.
-   *
-   * @param id unique across the cluster
-   * @param closer starts closing the socket; called on any thread
-   */
+  /** {@code id} is unique in the cluster; {@code closer} closes the socket from any thread. */
   public ClientConnection(long id, Protocol protocol, ClientStats stats, Runnable closer) {
     this.id = id;
     this.protocol = protocol;
@@ -69,9 +62,7 @@ public final class ClientConnection {
         Math.round(100 * (stats.deliveredCount() - older.delivered) / seconds) / 100.0);
   }
 
-  /**
-   * Closes the connection without waiting for the client; completes when it is no longer listed.
-   */
+  /** Closes the connection at once; completes when it is no longer listed. */
   public CompletionStage<Void> close() {
     closer.run();
     return closed;

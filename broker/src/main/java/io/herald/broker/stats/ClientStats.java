@@ -78,10 +78,7 @@ public final class ClientStats extends PartitionedCounts {
     transport = newTransport;
   }
 
-  /**
-   * Called when the client stops consuming from a partition. Its totals for that partition are
-   * retained.
-   */
+  /** Resets the gauges of a partition that the client no longer consumes. Its totals remain. */
   void left(int partition) {
     partition(partition).set(Count.READY, 0);
     partition(partition).set(Count.SLOW, 0);
@@ -119,10 +116,7 @@ public final class ClientStats extends PartitionedCounts {
     consumed = Optional.of(new Consumed(topic, channel));
   }
 
-  /**
-   * Clears the topic history, because a different caller now uses the connection, as happens behind
-   * a proxy.
-   */
+  /** Forgets the topics used so far, because a proxy has reused the connection for a new caller. */
   public void forgetTopics() {
     forgetPublished();
     consumed = Optional.empty();

@@ -7,9 +7,6 @@ import java.util.stream.Stream;
 /**
  * All counters for topics, channels and clients. Unless noted otherwise, they start at zero when
  * the node starts. For counters that survive a partition move, see {@link Counts#total}.
- *
- * <p>To expose a new channel counter, add a constant with a label and a description; see {@link
- * #CHANNEL_COUNTERS}.
  */
 public enum Count {
   /** Messages waiting for delivery, or waiting in a topic that is paused or has no channel. */
@@ -18,17 +15,11 @@ public enum Count {
   IN_FLIGHT("in_flight_count"),
   /** Not yet due (DPUB, or REQ with a delay). */
   DEFERRED("deferred_count"),
-  /**
-   * Published to the topic, received by the channel, or sent to the client (including
-   * redeliveries).
-   */
+  /** Published to a topic, received by a channel, or sent (and resent) to a client. */
   MESSAGES("message_count"),
   /** Size of the bodies of published messages. */
   MESSAGE_BYTES("message_bytes"),
-  /**
-   * Deliveries to consumers in the node's zone. This counter and the next two are only used if the
-   * node's zone or region is set.
-   */
+  /** Deliveries to consumers in this node's zone. Stays 0 if the node has no zone or region. */
   ZONE_LOCAL("zone_local_msg_count"),
   REGION_LOCAL("region_local_msg_count"),
   GLOBAL("global_msg_count"),
@@ -36,33 +27,27 @@ public enum Count {
   TIMED_OUT("timeout_count", "timed_out", "Messages requeued because they timed out."),
   /** Finished by consumers (FIN). */
   FINISHED("finish_count"),
-  /** Dropped unfinished because the topic was full, since the channel was created. */
+  /** Unfinished messages dropped because the topic was full. Counts from the channel's creation. */
   DROPPED("dropped_count"),
   /** Moved to the dead-letter topic since the channel was created. */
   DEAD_LETTERED("dead_lettered_count"),
-  /** Expired before delivery, since the channel was created. */
+  /** Messages that expired before delivery. Counts from the channel's creation. */
   EXPIRED("expired_count"),
   /**
-   * Messages that were probably never processed, because they were finished on the delivery attempt
-   * at which the consumer's client library discards a message by default.
+   * Messages that a consumer probably discarded unprocessed. By default, its client library gives
+   * up and sends FIN at a certain attempt count, and these messages were finished at that count.
    */
   GAVE_UP("gave_up_count"),
   /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */
   GAVE_UP_AT("gave_up_timestamp"),
-  /**
-   * When a message that {@linkplain Stuck#RETRYING keeps failing} was last delivered, in
-   * nanoseconds since the epoch; 0 = never.
-   */
+  /** When a repeatedly failing message was last delivered, in epoch nanoseconds; 0 = never. */
   RETRIED_AT("retried_timestamp"),
   /**
    * The publish time of the oldest waiting or in-flight message, in nanoseconds since the epoch; 0
    * if there is none. Deferred messages use their due time. The value lags by at most one second.
    */
   OLDEST("oldest_timestamp"),
-  /**
-   * When the channel will be deleted because it has no consumer, in nanoseconds since the epoch; 0
-   * unless deletion is imminent.
-   */
+  /** When an unused channel will be deleted, in epoch nanoseconds; 0 unless that is soon. */
   EXPIRES("expires_timestamp"),
   /** Keys of an ordered channel that have an unfinished message. */
   ACTIVE_KEYS("active_key_count"),
@@ -77,7 +62,7 @@ public enum Count {
   BLOCKED_DEPTH("blocked_depth"),
   /** Partitions in which an ordered channel has stopped reading ahead to limit its memory use. */
   ORDER_LIMIT("order_limit_count"),
-  /** A bit for each {@link Obstacle} to delivering the waiting messages. */
+  /** A bit mask with one bit for each {@link Obstacle} that prevents delivery. */
   OBSTACLES("obstacles"),
   /** Messages that an ordered channel has read and does not order, because they have no key. */
   UNKEYED("unkeyed_count"),
@@ -94,23 +79,18 @@ public enum Count {
   /** Messages rejected because there was no space or the store failed. */
   REJECTED("rejected_count"),
   /**
-   * The part of a topic's total of {@link #MESSAGES} that was published before its partitions moved
-   * to this node. When it changes, the totals of the topic and its channels jump.
+   * The messages that were published before the topic's partitions moved to this node. The topic's
+   * {@link #MESSAGES} total includes them, so a move makes the topic and channel totals jump.
    */
   INHERITED("inherited_count"),
-  /**
-   * The number of partitions in which the client is much slower than another client, or lets
-   * messages time out.
-   */
+  /** The number of partitions in which this consumer is much slower than another, or times out. */
   SLOW("slow"),
   /** The number of messages that the client may have in flight (RDY). */
   READY("ready_count");
 
   /**
-   * The counts that have a label. Every output lists them per channel: {@code /stats?format=json},
-   * {@code /metrics}, statsd, {@code herald channel describe}, the nsqadmin API and the console.
-   * Other counts must be added to each output explicitly, mostly because nsqd's formats dictate
-   * their position.
+   * The counts that have a label. They appear automatically, per channel, in {@code /stats}, {@code
+   * /metrics}, statsd, the command line and the console. Other counts must be added to each output.
    */
   public static final List<Count> CHANNEL_COUNTERS =
       Stream.of(values()).filter(count -> !count.label.isEmpty()).toList();
@@ -133,10 +113,7 @@ public enum Count {
     this.description = description;
   }
 
-  /**
-   * The name in {@code /stats?format=json} and statsd. It matches nsqd's name if the meaning is the
-   * same.
-   */
+  /** The name in {@code /stats?format=json} and statsd; nsqd's name, if the meaning is the same. */
   public String field() {
     return field;
   }

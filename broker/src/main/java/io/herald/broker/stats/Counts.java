@@ -42,8 +42,8 @@ public final class Counts {
   }
 
   /**
-   * The value plus the counts from the partition's previous leaders. It survives a move, so it
-   * cannot be used to derive this node's rate.
+   * The value including the counts of the partition's previous leaders. It jumps when the partition
+   * moves to this node.
    */
   public long total(Count count) {
     Counts before = inherited;

@@ -16,11 +16,11 @@ public final class Discards {
   public enum Reason {
     /** Its bytes are corrupt or missing. */
     LOST,
-    /** See {@link Count#GAVE_UP}. */
+    /** The client library has probably discarded it; see {@link Count#GAVE_UP}. */
     GAVE_UP,
     DEAD_LETTERED,
     EXPIRED,
-    /** The topic or its overflow dropped it with {@code drop-oldest}. */
+    /** Its partition was full, and the {@code drop-oldest} policy dropped it. */
     TOPIC_FULL,
     /** An ephemeral topic had no memory for it. */
     EPHEMERAL,
@@ -34,11 +34,9 @@ public final class Discards {
     REMOVED
   }
 
-  /**
-   * Where messages were discarded: a channel, or the topic itself if {@code channel} is empty. If
-   * both fields are empty, the record stands for all sources that are not listed individually.
-   */
+  /** Where messages were discarded: a channel, or the topic if {@code channel} is empty. */
   public record Source(String topic, String channel) {
+    /** Stands for all sources that are not listed individually. */
     public static final Source OTHERS = new Source("", "");
 
     /** The maximum number of sources that are listed individually for each reason. */
@@ -88,9 +86,7 @@ public final class Discards {
     return totals.getOrDefault(reason, 0L);
   }
 
-  /**
-   * The count for each source. A source is removed after {@link Incident#RECENT} without discards.
-   */
+  /** The count for each source that has discarded messages within {@link Incident#RECENT}. */
   public synchronized Map<Source, Long> recent(Reason reason) {
     Map<Source, Long> counts = new LinkedHashMap<>();
     bursts(reason, nanos.getAsLong()).forEach((source, burst) -> counts.put(source, burst.count()));

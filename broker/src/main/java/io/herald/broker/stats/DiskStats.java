@@ -24,10 +24,7 @@ public final class DiskStats {
     peers = source;
   }
 
-  /**
-   * Sums {@link Count#RECLAIMABLE_BYTES} by Raft group. Without replication, the key is the empty
-   * string.
-   */
+  /** The reclaimable bytes of each Raft group. Without replication, the only key is "". */
   public Map<String, Long> reclaimableBytes(Collection<TopicStats> topics) {
     Map<String, Long> byGroup = new TreeMap<>();
     for (TopicStats topic : topics) {
@@ -68,12 +65,11 @@ public final class DiskStats {
     slowness = Optional.of(source);
   }
 
-  /** Whether the topics run on other nodes because this disk is slow; empty without replication. */
+  /** Whether this disk is so slow that other nodes lead its topics; empty without replication. */
   public Optional<Boolean> isSlow() {
     return slowness.map(BooleanSupplier::getAsBoolean);
   }
 
-  /** Sets the current and the minimum free space. */
   public void measured(long free, long minFree) {
     freeBytes.set(free);
     minFreeBytes.set(minFree);

@@ -20,10 +20,7 @@ import java.util.stream.LongStream;
  * <p>Buckets are allocated only for powers that occur, so that every channel can have a window.
  */
 public final class LatencyWindow {
-  /**
-   * The {@code precision} (bits of bucket index per power of two) at which latencies are accurate
-   * to 1 percent.
-   */
+  /** The {@code precision} at which latencies are accurate to 1 percent. */
   static final int EXACT = 7;
 
   private static final int POWERS = 46;
@@ -47,11 +44,7 @@ public final class LatencyWindow {
   }
 
   /**
-   * One percentile.
-   *
-   * @param quantile above 0, and up to 1
-   * @param nanos the latency that this fraction of the messages did not exceed; 0 if there were
-   *     none
+   * A latency percentile. The quantile is in (0, 1]; {@code nanos} is 0 if nothing was measured.
    */
   public record Percentile(double quantile, long nanos) {}
 
@@ -130,10 +123,7 @@ public final class LatencyWindow {
     }
   }
 
-  /**
-   * The latency below which there are {@code rank} messages, assuming an even distribution within
-   * each bucket.
-   */
+  /** The latency of the {@code rank}th fastest message, interpolated within its bucket. */
   private long nanos(long[] counts, double rank) {
     if (rank == 0) {
       return 0;

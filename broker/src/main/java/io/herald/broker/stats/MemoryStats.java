@@ -13,14 +13,9 @@ import javax.management.Notification;
 import javax.management.NotificationEmitter;
 import javax.management.openmbean.CompositeData;
 
-/**
- * JVM heap statistics, mapped to the Go memory statistics that nsqd reports (nsqd, stats.go,
- * memStats).
- */
+/** JVM heap statistics, under the names of the Go statistics that nsqd reports (memStats). */
 public final class MemoryStats {
-  /**
-   * The most recent garbage collection pauses in microseconds, as many as the Go runtime retains.
-   */
+  /** The latest garbage collection pauses in microseconds, as many as the Go runtime retains. */
   private static final long[] PAUSES = new long[256];
 
   private static long pauseCount;

@@ -20,10 +20,7 @@ public record MessageTimes(
     this(new DurationBuckets(), new DurationBuckets(), new DurationBuckets());
   }
 
-  /**
-   * A histogram of durations since the node started. Thread-safe. Messages that are handled
-   * together are added by one call.
-   */
+  /** A histogram of durations since the node started. Thread-safe. */
   public static final class DurationBuckets {
     private static final long NANOS_PER_SECOND = 1_000_000_000;
 
@@ -53,11 +50,7 @@ public record MessageTimes(
       Arrays.setAll(counts, bucket -> new LongAdder());
     }
 
-    /**
-     * Records messages with the same duration.
-     *
-     * @param nanos the duration; negative values, caused by a clock adjustment, count as 0
-     */
+    /** Records the same duration for several messages. A negative duration counts as 0. */
     public void add(long nanos, long messages) {
       if (messages <= 0) {
         return;

@@ -57,16 +57,12 @@ public final class MetricsHistory {
   /** Maximum total file size per span and node. */
   private static final long SPAN_BYTES_MAX = 48 << 20;
 
-  /**
-   * Delay before a sample is shown, so that all nodes have stored their samples for the same
-   * interval. Otherwise, cluster-wide totals would dip briefly.
-   */
+  /** Delays showing a sample until all nodes have sent theirs, so that totals do not dip. */
   private static final int LATE_SECONDS = 2;
 
   /** Approximate number of files per span. The oldest file is deleted as a whole. */
   private static final int FILES = 8;
 
-  /** Maximum number of nodes whose history is stored. */
   private static final int NODES_MAX = 100;
 
   /** The time range and resolution of a graph. */
@@ -117,7 +113,7 @@ public final class MetricsHistory {
       List<Double> finished,
       List<Integer> unfinished) {}
 
-  /** A topic, a channel or, with both empty, the node. */
+  /** Identifies a topic or a channel. If both names are empty, it identifies the whole node. */
   public record Name(String topic, String channel) {}
 
   private final Path directory;
@@ -145,8 +141,8 @@ public final class MetricsHistory {
       Files.writeString(file, id + "\n");
     } catch (IOException failure) {
       LOG.warn(
-          "cannot use the metrics history in {}; console graphs will only show data"
-              + " since this restart: {}",
+          "cannot use the metrics history in {};"
+              + " console graphs will only show data since this restart: {}",
           directory,
           failure.toString());
     }
@@ -225,7 +221,7 @@ public final class MetricsHistory {
         written = 0;
       }
       Path to = file;
-      file = null; // after a failed write, start a new file: reads stop at a torn sample
+      file = null; // start a new file if this write fails, as reads stop at a torn sample
       Files.write(to, bytes(whole), CREATE, APPEND);
       file = to;
       written++;
@@ -313,20 +309,12 @@ public final class MetricsHistory {
     }
   }
 
-  /**
-   * This node's metrics history.
-   *
-   * @param pointsMax adjacent samples are merged until there are no more than this
-   */
+  /** This node's metrics history. Samples are merged to give at most {@code pointsMax} points. */
   public Result ofThisNode(Span span, List<Name> names, int pointsMax, Instant now) {
     return past(span, List.of(directory.resolve(self)), names, pointsMax, now);
   }
 
-  /**
-   * The sum of the metrics histories of all other nodes, including stopped ones.
-   *
-   * @param without the names of histories to exclude
-   */
+  /** The summed history of all other nodes, running or not, except those in {@code without}. */
   public Result ofOthers(
       Span span, Set<String> without, List<Name> names, int pointsMax, Instant now) {
     try {

@@ -23,10 +23,8 @@ import java.util.Map;
  * @param data the entries, in the layout above
  */
 public record MetricsSample(long end, int seconds, boolean isComplete, byte[] data) {
-  /** The size of one topic or channel entry. */
   static final int NAME_BYTES = 20;
 
-  /** The hash that stands for the whole node. */
   public static final long NODE = key("", "");
 
   /** Hashes a topic and channel name (64-bit FNV-1a). Two empty names stand for the whole node. */
@@ -48,7 +46,6 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
 
   /** Aggregates metrics or consecutive samples. Not thread-safe. */
   static final class Sum {
-    /** Maximum number of topics and channels. Any more are omitted. */
     private static final int NAMES_MAX = 30_000;
 
     private record Entry(long key, long published, long finished, long unfinished) {
@@ -57,7 +54,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
             key, published + next.published, finished + next.finished, next.unfinished);
       }
 
-      /** The sort key, which puts the node first. */
+      /** The sort key. The entry for the whole node always ranks as the most active. */
       long activity() {
         return key == NODE ? Long.MAX_VALUE : published + finished;
       }
@@ -79,7 +76,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
     }
 
     void add(MetricsSample next) {
-      if (next.isComplete) { // omitted topics and channels have no unfinished messages
+      if (next.isComplete) { // a complete sample omits only entries with no backlog
         entries.replaceAll((key, sum) -> sum.plus(new Entry(key, 0, 0, 0)));
       }
       ByteBuffer data = ByteBuffer.wrap(next.data);

@@ -11,11 +11,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Reads all counters once per {@link #INTERVAL} and reports the deltas to {@link MetricsHistory}.
- * It also updates the trend of each backlog. It has no clock; callers pass the time. Thread-safe.
+ * Reads all counters once per {@link #INTERVAL}, reports their increases to {@link MetricsHistory},
+ * and updates the trend of each backlog. Thread-safe.
  */
 public final class MetricsSampler {
-  /** The time between two samples. */
   public static final Duration INTERVAL = Duration.ofSeconds(10);
 
   private final Map<TopicName, TopicStats> topics;

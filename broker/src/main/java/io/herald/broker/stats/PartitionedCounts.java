@@ -37,12 +37,10 @@ public abstract class PartitionedCounts {
     return Collections.binarySearch(known, new Part(index, null), BY_INDEX);
   }
 
-  /** Removes a partition that has left this node. */
   synchronized void removePartition(int index) {
     parts = parts.stream().filter(part -> part.index() != index).toList();
   }
 
-  /** The combined value of all partitions. */
   public final long value(Count count) {
     long all = 0;
     for (Part part : parts) {
@@ -51,7 +49,6 @@ public abstract class PartitionedCounts {
     return all;
   }
 
-  /** The combined {@link Counts#total} of all partitions. */
   public final long total(Count count) {
     long all = 0;
     for (Part part : parts) {
@@ -67,7 +64,6 @@ public abstract class PartitionedCounts {
     return position < 0 ? 0 : known.get(position).counts().value(count);
   }
 
-  /** Whether no partition is on this node. */
   final boolean hasNoPartition() {
     return parts.isEmpty();
   }
@@ -82,7 +78,6 @@ public abstract class PartitionedCounts {
     return partitions().filter(index -> Priority.of(index) == priority);
   }
 
-  /** The number of partitions with normal priority. */
   public final int partitionCount() {
     return (int) partitions(Priority.NORMAL).count();
   }

@@ -24,9 +24,7 @@ public enum Stuck {
   ORDER_LIMIT,
   /** The oldest message has waited for over five minutes, whatever the cause. */
   LAG,
-  /**
-   * A message keeps failing. {@code LAG} misses this case, because deferred messages add no lag.
-   */
+  /** A message keeps failing and being requeued. It adds no lag while it is deferred. */
   RETRYING;
 
   /**

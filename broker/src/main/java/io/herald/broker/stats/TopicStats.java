@@ -24,7 +24,7 @@ public final class TopicStats extends PartitionedCounts {
 
   final MetricsSampler.Last lastPublished = new MetricsSampler.Last();
 
-  /** A partition that is still loading or, if {@code channel} is not empty, one of its channels. */
+  /** A partition or channel that is still loading; {@code channel} is empty for a partition. */
   private record Loading(int partition, String channel) {}
 
   TopicStats(TopicName name, int memQueueSize) {
@@ -36,10 +36,7 @@ public final class TopicStats extends PartitionedCounts {
     return name;
   }
 
-  /**
-   * The portion of {@link Count#DEPTH} that nsqd would have in its disk queue; see {@link
-   * BrokerStats}.
-   */
+  /** The part of the topic's depth that nsqd would keep on disk, beyond its memory queue. */
   public long backendDepth() {
     return name.isEphemeral() ? 0 : Math.max(0, value(Count.DEPTH) - memQueueSize);
   }
@@ -135,7 +132,6 @@ public final class TopicStats extends PartitionedCounts {
     totalPartitions = total;
   }
 
-  /** The end-to-end latencies across all channels. */
   public LatencyWindow.Summary latency() {
     return LatencyWindow.sum(
         channels.values().stream().flatMap(ChannelStats::latencyWindow).toList(),

@@ -7,8 +7,6 @@ package io.herald.broker.stats;
  * @param cipherSuite such as {@code TLS_AES_128_GCM_SHA256}; empty without TLS
  * @param negotiatedProtocol the protocol negotiated by ALPN; empty if none
  * @param mutual whether ALPN selected a protocol that both sides offered
- * @param snappy whether it is compressed with snappy
- * @param deflate whether it is compressed with deflate
  */
 public record Transport(
     boolean tls,
@@ -26,11 +24,7 @@ public record Transport(
         tls, tlsVersion, cipherSuite, negotiatedProtocol, mutual, withSnappy, withDeflate);
   }
 
-  /**
-   * Returns a copy with TLS enabled.
-   *
-   * @param javaVersion the Java protocol name, such as {@code TLSv1.3}
-   */
+  /** Returns a copy with TLS enabled. {@code javaVersion} is a name such as {@code TLSv1.3}. */
   public Transport secured(String javaVersion, String cipher, String applicationProtocol) {
     String version = javaVersion.replace("TLSv", "TLS");
     return new Transport(

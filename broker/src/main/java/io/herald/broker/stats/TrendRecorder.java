@@ -42,10 +42,7 @@ final class TrendRecorder {
           channel.value(Count.TIMED_OUT));
     }
 
-    /**
-     * Whether the two readings are comparable. They are not if a partition, and with it its
-     * counters, has moved to or from this node in between.
-     */
+    /** Whether no partition has moved to or from this node since the earlier reading. */
     boolean continues(Reading earlier) {
       return partitions == earlier.partitions
           && received >= earlier.received
@@ -55,9 +52,8 @@ final class TrendRecorder {
     }
 
     /**
-     * Whether the backlog has grown. Deferred messages are included only if there were requeues in
-     * between, because a requeue with a delay moves a message from the backlog to the deferred
-     * count.
+     * Whether the backlog has grown. A requeue with a delay moves a message from the backlog to the
+     * deferred count, so deferred messages are included if there were requeues.
      */
     boolean hasGrownSince(Reading earlier) {
       return backlog > earlier.backlog

@@ -32,11 +32,7 @@ final class StatsdLines {
   private long collectionsBefore;
   private List<String> lines = new ArrayList<>();
 
-  /**
-   * Creates a builder that has reported no counts yet.
-   *
-   * @param prefix prepended to each name; either empty or ending in a dot
-   */
+  /** The {@code prefix} starts each metric name, and is either empty or ends in a dot. */
   StatsdLines(String prefix, boolean excludeEphemeral) {
     this.prefix = prefix;
     this.excludeEphemeral = excludeEphemeral;
@@ -55,7 +51,6 @@ final class StatsdLines {
     return lines;
   }
 
-  /** Builds the next round's lines, and appends heap statistics. */
   List<String> next(BrokerStats stats, Map<String, Long> memory) {
     next(stats);
     Map<String, Long> gauges = new LinkedHashMap<>(memory);

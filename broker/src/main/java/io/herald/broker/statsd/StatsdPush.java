@@ -22,12 +22,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the node's counters to a statsd daemon once per interval, starting one interval after
- * startup (nsqd, statsd.go). The packets of a round are spread over the interval minus one second,
- * so that a node with many topics does not flood the daemon's socket buffer.
+ * Sends the node's counters to a statsd daemon once per interval (nsqd, statsd.go). The packets of
+ * a round are spread over the interval, so that they do not flood the daemon's socket buffer.
  *
- * <p>Runs on a dedicated thread, because DNS lookups and sends may block. The hostname is resolved
- * for each round. Failures are logged, and the next round retries. If the hostname cannot be
+ * <p>Runs on a dedicated thread, because DNS lookups and sends may block. If the hostname cannot be
  * resolved, the next round includes this round's counts. As in nsqd, lost packets are not resent.
  */
 public final class StatsdPush implements AutoCloseable {
@@ -51,12 +49,9 @@ public final class StatsdPush implements AutoCloseable {
   }
 
   /**
-   * Starts pushing.
+   * Starts pushing. The node's broadcast address and HTTP port become part of the metric names.
    *
-   * @param settings must have an address
-   * @param address the node's broadcast address, used in metric names
-   * @param httpPort the node's broadcast HTTP port, used in metric names
-   * @throws IllegalStateException if the settings' address is not {@code host:port}
+   * @throws IllegalStateException if the statsd address is not {@code host:port}
    */
   public static StatsdPush start(
       StatsdSettings settings, String address, int httpPort, BrokerStats stats) {
@@ -97,7 +92,7 @@ public final class StatsdPush implements AutoCloseable {
     try {
       while (!closing.await(due - System.nanoTime(), TimeUnit.NANOSECONDS)) {
         round();
-        // After a round that took too long, the next one is late; rounds never pile up.
+        // If the round took longer than the interval, start one round now and skip the missed ones.
         due += Math.max(interval, System.nanoTime() - due);
       }
     } catch (InterruptedException end) {
@@ -160,10 +155,8 @@ public final class StatsdPush implements AutoCloseable {
   }
 
   /**
-   * Replaces each {@code %s} in the configured prefix with the node's address, as nsqd does: {@code
-   * nsq.%s} becomes {@code nsq.10_0_0_1_4151.}, with a trailing dot. An empty prefix stays empty.
-   *
-   * @param address the node's broadcast address; an IPv6 address gets brackets
+   * Replaces each {@code %s} in the configured prefix with the node's broadcast address, as nsqd
+   * does: {@code nsq.%s} becomes {@code nsq.10_0_0_1_4151.}. An empty prefix stays empty.
    */
   static String prefix(String configured, String address, int httpPort) {
     if (configured.isEmpty()) {
@@ -175,12 +168,7 @@ public final class StatsdPush implements AutoCloseable {
     return prefix.endsWith(".") ? prefix : prefix + ".";
   }
 
-  /**
-   * Packs as many newline-terminated lines as fit into each packet, in order. Lines are never
-   * split; an oversized line is sent in a separate packet.
-   *
-   * @param packetBytesMax the maximum packet size, including newlines
-   */
+  /** Packs the lines into packets, in order. An oversized line is sent whole, in its own packet. */
   static List<byte[]> packets(List<String> lines, int packetBytesMax) {
     List<byte[]> packets = new ArrayList<>();
     ByteArrayOutputStream packet = new ByteArrayOutputStream(packetBytesMax);

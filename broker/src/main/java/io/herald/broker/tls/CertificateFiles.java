@@ -20,7 +20,6 @@ import org.slf4j.LoggerFactory;
  * reject an expired certificate, and without this warning the node's log would not show why.
  */
 public final class CertificateFiles<T> {
-  /** Time between two checks for changes. */
   public static final Duration CHECK_INTERVAL = Duration.ofSeconds(10);
 
   private static final Logger LOG = LoggerFactory.getLogger(CertificateFiles.class);
@@ -62,10 +61,7 @@ public final class CertificateFiles<T> {
     return newest;
   }
 
-  /**
-   * Like {@link #newest()}, but first checks for changes unless the last check was within {@code
-   * interval}.
-   */
+  /** Like {@link #newest()}, but first checks the files for changes, at most once per interval. */
   public synchronized T newest(Duration interval) {
     if (System.nanoTime() - checkedNanos >= interval.toNanos()) {
       check();
@@ -116,10 +112,7 @@ public final class CertificateFiles<T> {
         expiry);
   }
 
-  /**
-   * Reads the files for comparison. Modification times are not used, because they are unreliable
-   * when symlinks are swapped.
-   */
+  /** Reads the files to detect changes. Modification times can miss a swapped symlink. */
   private List<byte[]> contents() {
     return files.stream().map(CertificateFiles::content).toList();
   }

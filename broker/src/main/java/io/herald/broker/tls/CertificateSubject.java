@@ -30,11 +30,7 @@ public final class CertificateSubject {
     return subject.getName(X500Principal.CANONICAL);
   }
 
-  /**
-   * Reads a distinguished name such as {@code CN=orders,O=Acme}.
-   *
-   * @throws IllegalArgumentException if the text is not a distinguished name
-   */
+  /** Canonicalizes a name such as {@code CN=orders,O=Acme}, or throws IllegalArgumentException. */
   public static String distinguishedName(String text) {
     return distinguishedName(new X500Principal(text));
   }

@@ -12,12 +12,7 @@ import javax.net.ssl.TrustManager;
  */
 public record ClientTls(SSLContext context, SSLParameters parameters) {
 
-  /**
-   * Builds a configuration without a client certificate. If there is no CA file, the JVM's default
-   * trust store is used.
-   *
-   * @throws TlsFileException if the file has no certificate
-   */
+  /** A configuration without a client certificate. Without a CA file, it trusts the JVM's CAs. */
   public static ClientTls of(TlsSettings settings) throws TlsFileException {
     return of(KeyMaterial.context(trust(settings)), settings);
   }
@@ -30,8 +25,7 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
   }
 
   /**
-   * Builds a configuration for a client program. It presents a certificate only if the settings
-   * specify one.
+   * A configuration for a client program, with a certificate only if the settings specify one.
    *
    * @param isUnverified whether to skip verification of the server's certificate
    */

@@ -8,11 +8,10 @@ import java.security.cert.CertPathValidatorException.BasicReason;
 import java.security.cert.CertificateExpiredException;
 import java.util.Objects;
 
-/** Describes why a client's TLS handshake failed, for the log. Used for all ports. */
+/** Describes why a client's TLS handshake failed, in terms that an operator can act on. */
 public final class HandshakeFailure {
   private HandshakeFailure() {}
 
-  /** Describes the failure, if possible in terms of something that an operator can fix. */
   public static String describe(Throwable failure) {
     return "TLS handshake failed: " + reason(failure);
   }

@@ -43,22 +43,14 @@ public final class KeyMaterial {
     Security.setProperty(DISABLED, disabled);
   }
 
-  /**
-   * A certificate and its private key.
-   *
-   * @param chain the certificate chain, leaf first
-   */
+  /** A certificate chain, leaf first, and its private key. */
   public record Identity(List<X509Certificate> chain, PrivateKey key) {
     public Identity {
       chain = List.copyOf(chain);
     }
   }
 
-  /**
-   * Reads an identity.
-   *
-   * @throws TlsFileException if the files are not a certificate and its key
-   */
+  /** Reads a certificate chain and its private key, and checks that they match. */
   public static Identity identity(Path certificate, Path key) throws TlsFileException {
     List<X509Certificate> chain = PemFile.read(certificate).someCertificates();
     PrivateKey privateKey = PemFile.read(key).firstKey();
@@ -72,12 +64,7 @@ public final class KeyMaterial {
     }
   }
 
-  /**
-   * A context that presents the certificate in these files.
-   *
-   * @param trust the trusted CAs; null = the JVM's default trust store
-   * @throws TlsFileException if the files are not a certificate and its key
-   */
+  /** A context that presents this certificate. If {@code trust} is null, the JVM's CAs apply. */
   public static SSLContext context(Path certificate, Path key, TrustManager[] trust)
       throws TlsFileException {
     Identity identity = identity(certificate, key);
@@ -90,11 +77,7 @@ public final class KeyMaterial {
     }
   }
 
-  /**
-   * A context that presents no certificate.
-   *
-   * @param trust the trusted CAs; null = the JVM's default trust store
-   */
+  /** A context that presents no certificate. If {@code trust} is null, the JVM's CAs apply. */
   public static SSLContext context(TrustManager[] trust) {
     try {
       SSLContext context = SSLContext.getInstance("TLS");
@@ -105,24 +88,16 @@ public final class KeyMaterial {
     }
   }
 
-  /** Trusts every certificate. */
   public static TrustManager[] trustAll() {
     return InsecureTrustManagerFactory.INSTANCE.getTrustManagers();
   }
 
-  /**
-   * Trusts the CAs in this file. Returns null, meaning the JVM's default trust store, if the name
-   * is empty.
-   */
+  /** Trusts the CAs in this file. For an empty name, returns null, which selects the JVM's CAs. */
   static TrustManager[] trustedCas(String file) throws TlsFileException {
     return file.isEmpty() ? null : trustedCas(Path.of(file));
   }
 
-  /**
-   * Trusts certificates issued by a CA in the file.
-   *
-   * @throws TlsFileException if the file has no certificate
-   */
+  /** Trusts the CAs in this file, which must contain at least one certificate. */
   public static TrustManager[] trustedCas(Path file) throws TlsFileException {
     List<X509Certificate> trustedCas = PemFile.read(file).someCertificates();
     try {

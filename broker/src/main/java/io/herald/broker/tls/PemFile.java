@@ -22,10 +22,7 @@ import org.bouncycastle.pkcs.PKCS8EncryptedPrivateKeyInfo;
 
 /**
  * A PEM file, as nsqd reads it: any number of certificates, and private keys in PKCS#8, PKCS#1
- * (RSA) or SEC1 (EC) form. Other objects are ignored, because OpenSSL also writes parameters and
- * plain text to these files.
- *
- * @param path used in error messages
+ * (RSA) or SEC1 (EC) form. Other objects, such as OpenSSL's parameters, are ignored.
  */
 public record PemFile(Path path, List<X509Certificate> certificates, List<PrivateKey> keys) {
   private static final long BYTES_MAX = 4L << 20;
@@ -35,11 +32,7 @@ public record PemFile(Path path, List<X509Certificate> certificates, List<Privat
     keys = List.copyOf(keys);
   }
 
-  /**
-   * Reads a file.
-   *
-   * @throws TlsFileException if it cannot be read, is malformed, or has an encrypted key
-   */
+  /** Reads a file, and fails if it is malformed or has an encrypted key. */
   public static PemFile read(Path path) throws TlsFileException {
     List<X509Certificate> certificates = new ArrayList<>();
     List<PrivateKey> keys = new ArrayList<>();
@@ -63,7 +56,6 @@ public record PemFile(Path path, List<X509Certificate> certificates, List<Privat
     return new PemFile(path, certificates, keys);
   }
 
-  /** The certificates. There must be at least one. */
   public List<X509Certificate> someCertificates() throws TlsFileException {
     if (certificates.isEmpty()) {
       throw new TlsFileException(path, "has no certificate");
@@ -71,7 +63,6 @@ public record PemFile(Path path, List<X509Certificate> certificates, List<Privat
     return certificates;
   }
 
-  /** The first private key. There must be one. */
   public PrivateKey firstKey() throws TlsFileException {
     if (keys.isEmpty()) {
       throw new TlsFileException(path, "has no private key");

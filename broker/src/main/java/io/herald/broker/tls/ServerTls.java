@@ -16,9 +16,7 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 
-/**
- * Server-side TLS for client connections. New connections use the latest {@link CertificateFiles}.
- */
+/** Server-side TLS for client connections. New connections use the latest certificate files. */
 public final class ServerTls implements AutoCloseable {
 
   private final TlsSettings settings;
@@ -48,12 +46,7 @@ public final class ServerTls implements AutoCloseable {
     this.files = new CertificateFiles<>("TLS", paths, this::load);
   }
 
-  /**
-   * Reads the files and starts watching them.
-   *
-   * @param settings must include a certificate
-   * @throws TlsFileException if the files cannot be used
-   */
+  /** Reads the certificate files, which the settings must name, and watches them for changes. */
   public static ServerTls start(TlsSettings settings) throws TlsFileException {
     return start(settings, CertificateFiles.CHECK_INTERVAL);
   }
@@ -67,7 +60,6 @@ public final class ServerTls implements AutoCloseable {
     return tls;
   }
 
-  /** Creates the server-side engine for a new connection. */
   public SSLEngine newEngine() {
     SSLEngine engine = files.newest().server.createSSLEngine();
     engine.setUseClientMode(false);
@@ -80,9 +72,7 @@ public final class ServerTls implements AutoCloseable {
     return engine;
   }
 
-  /**
-   * Client-side TLS for connections to other nodes. Presents this node's certificate on request.
-   */
+  /** Client-side TLS for connections to other nodes, with this node's certificate. */
   public synchronized ClientTls client() {
     Loaded loaded = files.newest();
     if (loaded.client == null) {

@@ -41,8 +41,7 @@ public final class SharedSecret {
   private static final int COST = 1 << 14;
   private static final int BLOCK = 8;
   private static final int ROUNDS = 2;
-  private static final int SEED_BYTES =
-      48; // 128 extra bits, so that keys are uniformly distributed
+  private static final int SEED_BYTES = 48; // 128 extra bits, for uniformly distributed keys
 
   private static final Date BEGIN = Date.from(Instant.EPOCH);
   private static final Date NEVER = Date.from(Instant.parse("9999-12-31T23:59:59Z"));
@@ -63,10 +62,10 @@ public final class SharedSecret {
     byte[] seed = SCrypt.generate(secret.getBytes(UTF_8), salt, cost, BLOCK, ROUNDS, SEED_BYTES);
     try {
       KeyPair pair = keyPair(new BigInteger(1, seed));
-      X500Name owner = new X500Name("CN=" + name);
+      X500Name subject = new X500Name("CN=" + name);
       var certificate =
           new JcaX509v3CertificateBuilder(
-                  owner, BigInteger.ONE, BEGIN, NEVER, owner, pair.getPublic())
+                  subject, BigInteger.ONE, BEGIN, NEVER, subject, pair.getPublic())
               .build(new JcaContentSignerBuilder("SHA256withECDSA").build(pair.getPrivate()));
       return new KeyMaterial.Identity(
           List.of(new JcaX509CertificateConverter().getCertificate(certificate)),

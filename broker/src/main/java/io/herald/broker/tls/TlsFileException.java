@@ -2,9 +2,7 @@ package io.herald.broker.tls;
 
 import java.nio.file.Path;
 
-/**
- * A key or certificate file cannot be used. The message is one line with the file and the reason.
- */
+/** A key or certificate file cannot be used. The message names the file and the reason. */
 public final class TlsFileException extends Exception {
   private static final long serialVersionUID = 1L;
 

@@ -33,17 +33,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finishes importing the channels, settings and paused state of a new {@link Topic}, which is this
- * actor's parent. A new topic inherits these from nsqlookupds and independent nodes, and this actor
- * keeps querying them if some did not respond when the topic was created.
+ * actor's parent. A new topic inherits these from nsqlookupds and independent nodes. If some of
+ * those servers did not respond when the topic was created, this actor keeps querying them.
  *
- * <p>Meanwhile, the topic has the stored setting {@link TopicSettings#discovering}: partitions
- * delete nothing, and every new durable channel starts at the oldest message, even if a consumer
- * creates it before it is discovered. While a node is reachable but has not responded, {@link
- * TopicSettings#holdsDelivery} stays set too.
+ * <p>Meanwhile, the topic has the setting {@link TopicSettings#discovering}: partitions delete
+ * nothing, and every new durable channel starts at the oldest message. While a node is reachable
+ * but has not responded, {@link TopicSettings#holdsDelivery} stays set too.
  *
- * <p>Because the setting is stored, discovery resumes after a crash or failover. The setting is
- * removed only after all partitions have confirmed their channels. If only the paused state is
- * missing, there are just a few retries, because an old nsqd may have been retired.
+ * <p>The {@code discovering} setting is stored, so discovery resumes after a crash or failover. The
+ * setting is removed only after all partitions have confirmed their channels. If only the paused
+ * state is missing, the actor retries just a few times, because an old nsqd may have been retired.
  *
  * <pre>
  * query ──► adopt what is new ──► complete, or out of time? ──► remove the setting ──► stop
@@ -100,12 +99,7 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
     this.logged = new HashSet<>(existing);
   }
 
-  /**
-   * Creates the actor.
-   *
-   * @param first the listing with which the topic has just been created; empty after a restart
-   * @param existing the topic's channels
-   */
+  /** {@code first} is the result of the query at the topic's creation; empty after a restart. */
   static Behavior<Command> create(
       TopicName name,
       ActorRef<TopicProtocol.Command> topic,
@@ -190,8 +184,8 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
     }
     if (!pauseProblems.isEmpty()) {
       LOG.warn(
-          "topic {}: its channels are known, but not what is paused ({}). If the topic or a channel"
-              + " is paused there, pause it here too",
+          "topic {}: found its channels, but could not read their paused state ({})."
+              + " If the topic or a channel is paused on those servers, pause it here too",
           name,
           String.join("; ", new TreeSet<>(pauseProblems)));
     } else if (hasWarned) {
@@ -230,7 +224,9 @@ final class ChannelDiscovery extends AbstractOnMessageBehavior<ChannelDiscovery.
         });
   }
 
-  /** Sends a change to the topic, then calls {@code next} outside this actor with any failure. */
+  /**
+   * Sends a change to the topic. {@code next} gets the failure, if any, and runs in another actor.
+   */
   private void ask(TopicRequest change, Consumer<Optional<Throwable>> next) {
     ActorRef<StatusReply<PartitionResults>> answered =
         getContext()

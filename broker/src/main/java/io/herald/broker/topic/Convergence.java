@@ -16,10 +16,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 
-/**
- * Tracks which revision of a topic's state each partition and gateway has confirmed. Not
- * thread-safe.
- */
+/** Tracks which revision of a topic's state each partition and gateway has confirmed. */
 final class Convergence {
   /**
    * How many gateways are tracked per node. A node uses one gateway at a time, but a late request
@@ -28,7 +25,7 @@ final class Convergence {
   private static final int GATEWAYS_PER_NODE = 3;
 
   private final Map<Integer, Converged> reports = new HashMap<>();
-  private final BitSet reminded = new BitSet(); // partitions for which tryRemind returned true
+  private final BitSet reminded = new BitSet(); // partitions that were already sent the state again
   private final Map<ActorRef<Notice>, Long> gateways = new LinkedHashMap<>(); // oldest first
 
   /** Records a partition's report. After a partition restarts, its revision may go backward. */
@@ -53,9 +50,9 @@ final class Convergence {
   }
 
   /**
-   * Whether to resend the topic's state to a lagging partition ahead of a request. Returns true
-   * only once between two reports of the partition, because the state can be large, and thousands
-   * of requests may be waiting during a failover.
+   * Whether to resend the topic's state to a partition that has an older revision. This is true
+   * only once until the partition reports again, because the state can be large, and thousands of
+   * requests may call this during a failover.
    */
   boolean tryRemind(int partition, TopicState topic) {
     if (reminded.get(partition) || !lags(partition, topic)) {
@@ -73,10 +70,7 @@ final class Convergence {
         .orElse(-1);
   }
 
-  /**
-   * The channels that every partition reports as {@link Converged#absent}. Empty until all
-   * partitions have confirmed the topic's current revision.
-   */
+  /** The channels that all partitions report as absent; empty if any partition is out of date. */
   Set<ChannelName> absentFromAll(TopicState topic) {
     Set<ChannelName> absent = new TreeSet<>();
     if (reportedByAll(topic) >= topic.revision()) {

@@ -15,10 +15,7 @@ import java.util.List;
 final class NewTopic {
   private NewTopic() {}
 
-  /**
-   * Returns the events that create the topic, starting with {@link TopicEvent.TopicCreated}. A
-   * setting inherited from another server may add an overflow partition.
-   */
+  /** The first event is TopicCreated. An inherited setting may add an overflow partition. */
   static List<TopicEvent> events(TopicName name, TopicSpec spec, Listing listing, long nowMillis) {
     List<TopicEvent> events = new ArrayList<>();
     events.add(
@@ -26,7 +23,9 @@ final class NewTopic {
             nowMillis, name.isEphemeral() ? new TopicSpec(1, spec.isOrdered()) : spec));
     listing.channels().stream().sorted().map(TopicEvent.ChannelCreated::new).forEach(events::add);
     if (!listing.isComplete()) {
-      boolean holds = listing.holdsDelivery() && !name.isEphemeral(); // blocking would drop data
+      boolean holds =
+          listing.holdsDelivery()
+              && !name.isEphemeral(); // an ephemeral topic would drop withheld messages
       SettingValues discovering = SettingValues.of(TopicSettings.discovering(true));
       events.add(
           new TopicEvent.TopicConfigured(

@@ -59,32 +59,23 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-  /** The services that a topic needs from the node on which it runs. */
   public interface Host {
-    /** Sends a command to the node's {@link ShardHost}. */
     void tell(ShardHost.Command command);
 
     /** Sends a command to a partition on any node, and starts it if necessary. */
     void tell(PartitionId partition, PartitionProtocol.Command command);
 
     /**
-     * Repairs a topic state from which the store may have lost changes, using what the topic's
-     * partitions have stored.
-     *
-     * @return the repaired state. After a failure, the caller must retry. A {@link BrokerException}
-     *     means that clients should be rejected instead of waiting for the retry.
+     * Repairs a topic's state if the store has lost changes to it, using the data that the topic's
+     * partitions have stored. The caller must retry after a failure. If the failure is a {@link
+     * BrokerException}, the caller also rejects the waiting requests.
      */
     CompletionStage<TopicState> repair(TopicName topic, TopicState stored, LeaderEpoch leaderEpoch);
 
-    /**
-     * Reports why a topic or partition cannot be read. An empty reason clears the report, after a
-     * successful read or when the actor stops.
-     */
+    /** Reports why a topic or partition cannot be read. An empty reason clears the report. */
     void unreadable(TopicOrPartition key, Optional<String> reason);
 
-    /**
-     * Tells this node that a topic has opened, has new partitions or settings, or does not exist.
-     */
+    /** Tells this node that a topic has opened, has new partitions or settings, or is gone. */
     void announce(TopicName topic, TopicState state);
   }
 
@@ -95,7 +86,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final Host host;
   private final KeptState<TopicEvent, TopicState> kept;
   private final TopicLifecycle lifecycle;
-  private Optional<Listing> firstListing = Optional.empty(); // from creation until the topic opens
+  private Optional<Listing> firstListing = Optional.empty(); // reported by other servers
   private Optional<ActorRef<ChannelDiscovery.Command>> discovery = Optional.empty();
 
   private Topic(
@@ -131,12 +122,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
             context.spawn(keeper, "keeper", DispatcherSelector.sameAsParent()), leaderEpoch);
   }
 
-  /**
-   * Creates the actor.
-   *
-   * @param leaderEpoch this node's leadership of the shard; a write counts as stored only while the
-   *     leadership is valid
-   */
+  /** Creates the actor. It acknowledges a write only while {@code leaderEpoch} is valid. */
   public static Behavior<Command> create(
       TopicContext shared, TopicName name, LeaderEpoch leaderEpoch, Host host) {
     return Behaviors.setup(
@@ -230,8 +216,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     } else if (effect instanceof TopicLifecycle.Announce announce) {
       host.announce(name, announce.state());
       discoverChannels(announce.state());
-    } else if (effect instanceof TopicLifecycle.Hold hold) {
-      host.tell(new ShardHost.Hold(key(), hold.confirmation()));
+    } else if (effect instanceof TopicLifecycle.Suspend suspend) {
+      host.tell(new ShardHost.Suspend(key(), suspend.confirmation()));
     } else if (effect instanceof TopicLifecycle.Resume) {
       host.tell(new ShardHost.Resume(key()));
     } else if (effect instanceof TopicLifecycle.Purge) {
@@ -258,7 +244,6 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
                     creator, listing == null ? Listing.incomplete(failure.toString()) : listing));
   }
 
-  /** Starts or resumes the discovery of channels, if the topic needs it. */
   private void discoverChannels(TopicState state) {
     if (state.settings().discovering() && discovery.isEmpty()) {
       Behavior<ChannelDiscovery.Command> behavior =

@@ -20,9 +20,7 @@ import java.util.function.Consumer;
 /**
  * Handles one request to delete a topic. It asks the topic for its incarnation, which distinguishes
  * it from a re-created topic of the same name. It then resends the delete command for that
- * incarnation until the topic reports that it is gone, or until the timeout. The outcome is
- * definite only if the topic replies. Once the caller has been answered, no more commands are sent.
- * This actor persists nothing.
+ * incarnation until the topic reports that it is gone. After a timeout, the outcome is unknown.
  */
 final class TopicDeletion extends AbstractOnMessageBehavior<Object> {
   private enum Timer {
@@ -87,7 +85,7 @@ final class TopicDeletion extends AbstractOnMessageBehavior<Object> {
   private Behavior<Object> onDescribed(TopicState topic) {
     if (target != null) {
       return topic.incarnation() == target.incarnation() ? this : end(StatusReply.ack());
-    } else if (request.cancellation().isCanceled()) { // the topic may be newer than the request
+    } else if (request.cancellation().isCanceled()) { // do not delete a newer topic
       return end(StatusReply.error(Cancellation.error()));
     }
     target = topic;

@@ -6,7 +6,7 @@ import io.herald.persistence.topic.TopicSpec;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The state of a topic in {@link Topics}, with the callers that wait for it. */
+/** What {@link Topics} knows about one topic, and the requests that wait for it to open. */
 final class TopicEntry {
   enum Phase {
     OPENING,
@@ -22,8 +22,8 @@ final class TopicEntry {
 
   int consumers;
   int idleTicks;
-  int shutTicks; // ticks since the topic was last open
-  private volatile boolean isUsed; // whether it was used since the last tick
+  int unopenedTicks;
+  private volatile boolean isUsed; // since the last tick
 
   TopicEntry(ActorRef<TopicProtocol.Command> gateway) {
     this.gateway = gateway;
@@ -47,7 +47,7 @@ final class TopicEntry {
   void tick() {
     idleTicks = isUsed || hasClients() ? 0 : idleTicks + 1;
     isUsed = false;
-    shutTicks = phase == Phase.OPENING ? shutTicks + 1 : 0;
+    unopenedTicks = phase == Phase.OPENING ? unopenedTicks + 1 : 0;
   }
 
   List<Topics.Caller> takeWaiting() {

@@ -61,9 +61,9 @@ import java.util.stream.IntStream;
  * LOADING   Loaded, with repairs     LOADING   store the repaired state
  *           Loaded, Stored           by state  resume; no topic: ABSENT, live: OPEN,
  *                                              deleted: DELETING
- * ABSENT    (on entry)                         hold
+ * ABSENT    (on entry)                         suspend
  *           Attach that creates      CREATING  if it fits: resume, query the other servers
- *           Held                     STOPPED
+ *           Suspended                STOPPED
  * CREATING  Listed, without room     ABSENT    reject the gateways
  *           Listed                   CREATING  store the creation
  *           Stored                   OPEN      send the state
@@ -71,19 +71,19 @@ import java.util.stream.IntStream;
  *           Stored, Timer.RESEND     OPEN      send the state
  *           Delete                   DELETING  store the deletion, after the earlier changes
  *           Timer.IDLE, CheckIdle    QUERYING  if it is unused: query the partitions
- * QUERYING  all partitions idle      HOLDING   hold
- * HOLDING   Held                     STOPPED   passivate the partitions
+ * QUERYING  all partitions idle      STOPPING  suspend
+ * STOPPING  Suspended                STOPPED   passivate the partitions
  * (both)    any use or write         OPEN      resume, and handle it as in OPEN
  * DELETING  Stored, Timer.RESEND     DELETING  send the state
- *           all partitions Converged PURGING   hold
- * PURGING   Held                     PURGING   purge the topic's log
+ *           all partitions Converged PURGING   suspend
+ * PURGING   Suspended                PURGING   purge the topic's log
  *           Purged                   STOPPED   tell the gateways and deletions that it is gone
  * any       Leave                    STOPPED   once no write or purge is in progress
  * </pre>
  *
  * <p><b>Waiting.</b> The {@code ShardHost} buffers the topic's commands at startup and after each
- * "hold" effect, until the next "resume" effect. If the topic's actor stops instead, the commands
- * go to its successor. In this class, a command waits only for the write in progress.
+ * "suspend" effect, until the next "resume" effect. If the topic's actor stops instead, the
+ * commands go to its successor. In this class, a command waits only for the write in progress.
  *
  * <p><b>Convergence.</b> "Send the state" sends the topic's state to each partition and gateway
  * that has not confirmed it, and repeats until all have. The topic never waits for a partition to
@@ -112,13 +112,12 @@ final class TopicLifecycle {
     CREATING,
     OPEN,
     QUERYING,
-    HOLDING,
+    STOPPING,
     DELETING,
     PURGING,
     STOPPED
   }
 
-  /** What the state machine needs from the node on which it runs. */
   interface Node {
     /** Whether the node still leads the topic's shard. */
     boolean isLeader();
@@ -154,10 +153,9 @@ final class TopicLifecycle {
   record Stored(Optional<TopicState> state) implements Command {}
 
   /**
-   * Confirms a {@link Hold}: the {@code ShardHost} has delivered all earlier commands to the topic,
-   * and now buffers new ones.
+   * Confirms that {@code ShardHost} has delivered all earlier commands and now buffers new ones.
    */
-  record Held(long round) implements Command {}
+  record Suspended(long round) implements Command {}
 
   record Purged() implements Command {}
 
@@ -182,10 +180,10 @@ final class TopicLifecycle {
   /** Asks other servers for the channels and settings that the new topic inherits. */
   record QueryServers(Attach creator) implements Effect {}
 
-  /** Tells the node of new partitions or settings, or that the topic does not exist. */
+  /** Tells the node that the topic has new partitions or settings, or does not exist. */
   record Announce(TopicState state) implements Effect {}
 
-  record Hold(Held confirmation) implements Effect {}
+  record Suspend(Suspended confirmation) implements Effect {}
 
   record Resume() implements Effect {}
 
@@ -213,18 +211,18 @@ final class TopicLifecycle {
   private final Node node;
   private final Convergence convergence = new Convergence();
   private final Set<Command> changes = new LinkedHashSet<>(); // queued during a write
-  private final Set<ActorRef<Description>> deletions = new LinkedHashSet<>(); // notified on purge
+  private final Set<ActorRef<Description>> deletions = new LinkedHashSet<>(); // awaiting the purge
   private List<Effect> effects = new ArrayList<>();
 
   private Phase phase = Phase.LOADING;
   private TopicState state = TopicState.NONE; // the last state that was stored
   private Write write; // null unless a write is in progress
-  private long announcedRevision; // the latest revision that affects gateways
+  private long announcedRevision; // gateways with an older revision need an update
   private int resends; // 0 while the resend timer is off
   private boolean isLeaving;
 
-  private long round; // identifies the latest Passivate command or Hold effect
-  private CheckIdle check; // the idle check in progress; null unless QUERYING or HOLDING
+  private long round; // numbers the Passivate and Suspend requests, to detect late replies
+  private CheckIdle check; // the idle check in progress; null unless QUERYING or STOPPING
   private int missingReplies;
   private int idleRetries;
   private OptionalLong usedMillis = OptionalLong.empty();
@@ -248,7 +246,7 @@ final class TopicLifecycle {
       changes.remove(next);
       dispatch(next);
     }
-    if (write == null && phase != Phase.PURGING) { // a late purge could erase a new topic
+    if (write == null && phase != Phase.PURGING) { // a purge must end before the actor stops
       if (isLeaving) {
         phase = Phase.STOPPED;
       } else if (input instanceof Converged || input instanceof Stored) {
@@ -258,7 +256,7 @@ final class TopicLifecycle {
     return takeEffects();
   }
 
-  /** Returns the final effects after the actor has stopped, in whichever phase. */
+  /** Returns the cleanup effects to execute after the actor has stopped. Valid in any phase. */
   List<Effect> stopped() {
     if (write != null) {
       write.caller().filter(ask -> !ask.request().isRetryable()).ifPresent(this::rejectUnconfirmed);
@@ -301,17 +299,23 @@ final class TopicLifecycle {
       sendState(resends);
     } else if (input == Wake.INSTANCE) {
       onWake();
-    } else if (input == Timer.IDLE) {
+    } else if (input instanceof Suspended suspended) {
+      onSuspended(suspended);
+    } else if (input == Leave.INSTANCE) {
+      isLeaving = true;
+    } else {
+      dispatchIdleCheck(input);
+    }
+  }
+
+  private void dispatchIdleCheck(Command input) {
+    if (input == Timer.IDLE) {
       reopen(); // abandons an idle check whose replies were lost
       onCheckIdle(new CheckIdle(idleTimeout.toMillis(), null));
     } else if (input instanceof CheckIdle wanted) {
       onCheckIdle(wanted);
     } else if (input instanceof PartitionIdle reply) {
       onPartitionIdle(reply);
-    } else if (input instanceof Held held) {
-      onHeld(held);
-    } else if (input == Leave.INSTANCE) {
-      isLeaving = true;
     } else {
       throw new AssertionError("unhandled " + input);
     }
@@ -351,7 +355,6 @@ final class TopicLifecycle {
     }
   }
 
-  /** Adopts a stored state, and enters the corresponding phase. */
   private void adopt(TopicState stored) {
     TopicState before = state;
     state = stored;
@@ -360,7 +363,7 @@ final class TopicLifecycle {
       effects.add(new Schedule(Timer.IDLE, idleTimeout));
     }
     if (state.phase() == TopicState.Phase.NONE) {
-      hold(Phase.ABSENT);
+      suspend(Phase.ABSENT);
       return;
     }
     phase = state.isLive() ? Phase.OPEN : Phase.DELETING;
@@ -375,20 +378,20 @@ final class TopicLifecycle {
     return List.of(topic.spec(), OrderingRules.ordersByKey(topic), topic.config().topic());
   }
 
-  private void hold(Phase next) {
+  private void suspend(Phase next) {
     phase = next;
-    effects.add(new Hold(new Held(++round)));
+    effects.add(new Suspend(new Suspended(++round)));
   }
 
-  private void onHeld(Held held) {
-    if (held.round() != round) {
+  private void onSuspended(Suspended suspended) {
+    if (suspended.round() != round) {
       return;
     }
     if (phase == Phase.ABSENT) {
       onPurged();
     } else if (phase == Phase.PURGING) {
       effects.add(new Purge());
-    } else if (phase == Phase.HOLDING && mayPassivate()) {
+    } else if (phase == Phase.STOPPING && mayPassivate()) {
       askToPassivate(false); // a partition that was used meanwhile keeps running
       phase = Phase.STOPPED;
     } else {
@@ -443,7 +446,7 @@ final class TopicLifecycle {
     if (hasRoom(creator, events)) {
       store(events, Optional.empty());
     } else {
-      hold(Phase.ABSENT);
+      suspend(Phase.ABSENT);
     }
   }
 
@@ -479,8 +482,8 @@ final class TopicLifecycle {
   // ---- requests
 
   /**
-   * Executes a request, or queues it behind the write in progress. Changes are stored one at a
-   * time, so that each is validated against the state that the previous change produced.
+   * Executes a request, or queues it behind the write in progress, so that each change is validated
+   * against the result of the previous one.
    */
   private void onAsk(Ask ask) {
     if (ask.request().isUse()) {
@@ -506,10 +509,7 @@ final class TopicLifecycle {
     }
   }
 
-  /**
-   * Whether the request produces no events. Such a request does not wait for the write in progress,
-   * so consumers can subscribe even while writes fail.
-   */
+  /** Requests without events skip the write queue, so consumers can subscribe while writes fail. */
   private boolean storesNothing(TopicRequest request) {
     try {
       return request.events(state).isEmpty();
@@ -537,12 +537,13 @@ final class TopicLifecycle {
     if (name.isEphemeral() && spec.indexes().length > 1) {
       throw new BrokerException(
           BrokerException.Reason.INVALID,
-          "an ephemeral topic has one partition, so it can neither expand nor use when-limited=overflow");
+          "an ephemeral topic has one partition,"
+              + " so it can neither expand nor use when-limited=overflow");
     }
     Set<ChannelName> opened =
         ask.request().inPartitions() instanceof OpenChannels open ? open.channels() : Set.of();
-    // Reject a new channel unless all partitions are available. A partition that only this
-    // node cannot reach would keep accepting messages that the new channel would miss.
+    // Reject a new channel unless all partitions are available. An unreachable partition may still
+    // accept messages from other nodes, and the new channel would miss them.
     boolean addsChannel =
         opened.stream().anyMatch(each -> !events.isEmpty() || state.origin(each).isPending());
     Optional<String> rejection =
@@ -574,7 +575,7 @@ final class TopicLifecycle {
     }
     effects.add(new Send<>(ask.replyTo(), new PartitionReply.Expected(partitions, isStored)));
     for (int index : partitions) {
-      if (!isStored && convergence.tryRemind(index, state)) { // else the state was just sent
+      if (!isStored && convergence.tryRemind(index, state)) { // a write already sends the state
         tellPartition(index, new PartitionProtocol.Converge(state));
       }
       tellPartition(index, new PartitionProtocol.Ask(request, state.revision(), ask.replyTo()));
@@ -613,8 +614,9 @@ final class TopicLifecycle {
   }
 
   /**
-   * Tells a {@code TopicDeletion} whether the topic still exists. It counts as existing until it is
-   * purged, because a deletion is complete only when no partition can accept another message.
+   * Tells a {@code TopicDeletion} whether the topic still exists. A deleted topic counts as
+   * existing until it is purged, because a deletion is complete only when no partition accepts
+   * messages.
    */
   private void describeForDeletion(Describe describe) {
     if (!node.isLeader() || changes.size() + deletions.size() >= CHANGES_MAX) {
@@ -684,12 +686,12 @@ final class TopicLifecycle {
   }
 
   /**
-   * Takes the steps that need a matching report from every partition: purging a deleted topic,
-   * confirming new channels, and cleaning up unused channels.
+   * Acts on what all partitions have reported. Purges a deleted topic, marks new channels as
+   * confirmed, and expires unused channels.
    */
   private void applyReports() {
     if (phase == Phase.DELETING && lagging().findAny().isEmpty()) {
-      hold(Phase.PURGING);
+      suspend(Phase.PURGING);
       return;
     }
     List<TopicEvent> events = new ArrayList<>();
@@ -741,10 +743,7 @@ final class TopicLifecycle {
     reopen();
   }
 
-  /**
-   * Starts to passivate the topic if it is idle. If the idle timer triggered the check, the
-   * command's {@code replyTo} is null.
-   */
+  /** Starts to passivate the topic if it is idle. {@code replyTo} is null for a timer's check. */
   private void onCheckIdle(CheckIdle wanted) {
     if (check != null) {
       effects.add(new Send<>(wanted.replyTo(), Done.getInstance()));
@@ -782,17 +781,17 @@ final class TopicLifecycle {
       if (!reply.isIdle()) {
         reopen();
       } else if (--missingReplies == 0) {
-        hold(Phase.HOLDING);
+        suspend(Phase.STOPPING);
       }
     }
   }
 
   /** Abandons a passivation, if one is in progress. */
   private void reopen() {
-    if (phase == Phase.HOLDING) {
+    if (phase == Phase.STOPPING) {
       effects.add(new Resume());
     }
-    if (phase == Phase.QUERYING || phase == Phase.HOLDING) {
+    if (phase == Phase.QUERYING || phase == Phase.STOPPING) {
       phase = Phase.OPEN;
       checkLater();
     }

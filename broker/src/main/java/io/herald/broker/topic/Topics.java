@@ -67,13 +67,11 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Opens topics for this node's clients, and is the only place where their requests wait for a
- * topic; see {@link #admit}. Publishes to an open topic bypass this actor; see {@link
- * TopicDirectory}.
+ * Opens topics for this node's clients, and queues their requests until the topic is open.
+ * Publishes to an open topic bypass this actor; see {@link TopicDirectory}.
  *
- * <p>A topic has a gateway only while this node uses it. A gateway that has no waiting callers and
- * no consumers is released when it loses contact with its topic, or shortly before the idle
- * timeout.
+ * <p>A topic has a gateway only while this node uses it. A gateway without waiting requests and
+ * consumers is released when it loses contact with its topic, or shortly before the idle timeout.
  */
 public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** Runs a callback inside this actor after a reply or a delay. */
@@ -105,12 +103,12 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     Optional<String> storeTrouble();
   }
 
-  /** The properties of a new topic, and whether a full disk prevents its creation. */
+  /** How to create a topic. If {@code needsSpace} is true, creation fails on a full disk. */
   public record Creation(TopicSpec spec, boolean needsSpace) {}
 
   /**
-   * A client request that needs an open topic. It ends with a call to {@code onOpen}, {@code
-   * onMissing} or {@code onRejected}, and only one of them.
+   * A client request that needs an open topic. It ends with exactly one call to {@code onOpen},
+   * {@code onMissing} or {@code onRejected}.
    */
   final class Caller {
     private final TopicName topic;
@@ -163,10 +161,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** Timeout for creating a subscriber's channel. */
   private static final Duration CHANNEL_TIMEOUT = Duration.ofSeconds(5);
 
-  /**
-   * Replaces {@code CHANNEL_TIMEOUT} if all partitions already have the subscriber's channel. It is
-   * shorter because the subscription can then proceed without the topic's reply.
-   */
+  /** A shorter timeout for a channel that is known to exist. On expiry, the SUB still proceeds. */
   private static final Duration KNOWN_CHANNEL_TIMEOUT = Duration.ofSeconds(1);
 
   private static final int CHANNEL_ATTEMPTS = 6;
@@ -178,11 +173,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   /** The interval at which all gateways and waiting callers are checked. */
   private static final Duration TICK = Duration.ofSeconds(1);
 
-  /**
-   * Ticks that a topic may remain unopened before its callers are rejected, if this node cannot use
-   * the store. No topic can start without the store.
-   */
-  private static final int SHUT_TICKS_MAX_WITHOUT_STORE = 3;
+  /** While the store is unusable, requests for an unopened topic fail after this many ticks. */
+  private static final int UNOPENED_TICKS_MAX_WITHOUT_STORE = 3;
 
   /** How many ticks clients may wait for a topic to open before the node logs it. */
   private static final int WAITING_TICKS_QUIET = 10;
@@ -216,12 +208,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     this.connections = connections;
   }
 
-  /**
-   * Creates the actor.
-   *
-   * @param defaultPartitions number of partitions if the creator of a topic does not specify one
-   * @param connections sends a message to every connection of the node
-   */
+  /** {@code connections} sends a message to every connection of the node. */
   public static Behavior<Command> create(
       TopicContext shared,
       Router router,
@@ -301,9 +288,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /**
-   * Why the request must be rejected; empty if it may proceed or wait. {@code entry} may be null.
-   */
+  /** Why the request must be rejected; empty if it may proceed or wait. The entry may be null. */
   private Optional<String> rejection(Caller caller, TopicEntry entry) {
     TopicDirectory directory = shared.directory();
     if (isDraining) {
@@ -315,7 +300,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     } else if (entry.waiting.size() >= WAITING_MAX) {
       return Optional.of("too many requests are waiting for the topic");
     }
-    boolean isStuck = entry.shutTicks >= SHUT_TICKS_MAX_WITHOUT_STORE && ticks > caller.sinceTick;
+    boolean isStuck =
+        entry.unopenedTicks >= UNOPENED_TICKS_MAX_WITHOUT_STORE && ticks > caller.sinceTick;
     return switch (entry.phase) {
       case OPENING ->
           directory
@@ -366,10 +352,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /**
-   * Rejects all waiting callers and stops the gateways for shutdown. Otherwise, gateways would keep
-   * requesting partitions that no node hosts anymore.
-   */
+  /** Stops the gateways at shutdown. Otherwise they would keep looking for stopped partitions. */
   private void onDrain(Drain drain) {
     isDraining = true;
     shared.directory().drain();
@@ -454,7 +437,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
 
   private void onDelete(DeleteTopic delete) {
     Caller caller = caller(delete.topic(), delete.replyTo());
-    caller.onMissing = () -> delete(delete, caller, () -> {}); // may be half deleted
+    caller.onMissing = () -> delete(delete, caller, () -> {}); // finish a partial deletion
     caller
         .needing(TopicSpec::indexes)
         .whenOpen(entry -> delete(delete, caller, () -> close(delete.topic(), entry)));
@@ -479,10 +462,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
                 reply -> self.tell(new Resumed(() -> answer.accept(reply)))));
   }
 
-  /**
-   * Closes a deleted topic's gateway without waiting for it to learn of the deletion, so that the
-   * caller's next request cannot find the topic.
-   */
+  /** Closes a deleted topic's gateway at once, so that the client's next request cannot find it. */
   private void close(TopicName name, TopicEntry deleted) {
     if (deleted.equals(entries.get(name))) {
       deleted.gateway.<Object>unsafeUpcast().tell(TopicProtocol.Gone.INSTANCE);
@@ -557,8 +537,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Reserves memory for the subscriber's partitions. Rejects the subscriber and returns false if
-   * the partition that it names does not exist, or if memory is low.
+   * Reserves memory for a subscriber. Rejects the subscription and returns false if memory is low
+   * or the requested partition does not exist.
    */
   private static boolean fits(Subscribe subscribe, TopicSpec spec) {
     if (subscribe.partition() >= spec.partitions()) {
@@ -595,9 +575,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Whether this node knows that all partitions have the channel, so that consumers need not wait
-   * for a partition on a failed node. Always true for ephemeral channels, which partitions create
-   * themselves.
+   * Whether all partitions are known to have the channel, so that a subscriber need not wait for
+   * them to confirm it. Always true for an ephemeral channel, which each partition creates itself.
    */
   private boolean isKnown(Subscribe subscribe) {
     return subscribe.channel().isEphemeral()
@@ -608,8 +587,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Retries if the channel could not be created, because a partition may be moving, or an ephemeral
-   * topic may just have lost its last consumer.
+   * Subscribes the consumer once its channel exists. A failed creation is retried, because a
+   * partition may be moving, or an ephemeral topic may just have been deleted.
    */
   private void onChannelOpened(
       Subscribe subscribe, Caller caller, TopicEntry entry, int attempt, StatusReply<?> reply) {
@@ -641,10 +620,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /**
-   * Subscribes a consumer to one partition. There is no timeout: the topic's gateway retains the
-   * subscription until it has located the partition.
-   */
+  /** Subscribes a consumer to one partition. The gateway waits indefinitely for the partition. */
   private void onResubscribe(Resubscribe again) {
     TopicEntry entry = entries.get(again.topic());
     ActorRef<ConnectionMessage> connection = again.consumer().connection();
@@ -698,7 +674,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
       shared.directory().remove(name);
       entry.phase = Phase.OPENING;
       if (entry.hasClients()) {
-        entry.gateway.tell(Demand.SUBSCRIBED); // waiting callers have already sent Demand.WAITING
+        entry.gateway.tell(Demand.SUBSCRIBED);
       } else if (unavailable.isDetached()) {
         remove(name).gateway.tell(TopicProtocol.Release.INSTANCE);
       }
@@ -713,14 +689,14 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
     entry.spec = topic.spec();
     entry.phase = Phase.OPEN;
-    entry.shutTicks = 0;
+    entry.unopenedTicks = 0;
     entry.takeWaiting().forEach(this::admit);
   }
 
   /**
-   * Returns the callback that runs on each use of the topic. If some partitions are not located
-   * yet, the first use also tells the gateway to locate them urgently, because publishers only poll
-   * the directory for them.
+   * Returns the callback that marks the topic as used. If some partitions have not been located
+   * yet, the first call also tells the gateway to look them up. Publishers bypass the gateway, so
+   * it would not otherwise know that they are waiting.
    */
   private static Runnable onUse(
       TopicEntry entry, OpenTopic topic, ActorRef<TopicProtocol.Command> gateway) {
@@ -737,8 +713,8 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   /**
-   * Handles a gateway that has closed because its topic does not exist. Waiting requests are
-   * retried if they can create the topic, or if the topic had been open and so may have been
+   * Handles a gateway that has closed because its topic does not exist. A waiting request is
+   * retried if it can create the topic, or if the topic existed earlier and may have been
    * re-created.
    */
   private void onClosed(TopicName name, TopicEntry entry) {
@@ -752,10 +728,7 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
     }
   }
 
-  /**
-   * Handles a crashed gateway. Its callers are rejected rather than retried, because a gateway that
-   * always crashes would otherwise restart in a busy loop.
-   */
+  /** Rejects the requests of a crashed gateway. Retries could crash it again in a busy loop. */
   private void onFailed(TopicName name) {
     getContext()
         .getLog()

@@ -27,7 +27,6 @@ public record DeflateLayer(int level) implements TransportLayer {
     pipeline.addBefore(before, "deflate", new Output(level));
   }
 
-  /** Decompresses one piece for each read. */
   private static final class Input extends PausableInput {
     private static final int PIECE_BYTES = 32 * 1024;
 
@@ -103,17 +102,13 @@ public record DeflateLayer(int level) implements TransportLayer {
     }
   }
 
-  /**
-   * Compresses output. Each flush of the connection also flushes the compressor, so that the client
-   * can read everything it was sent.
-   */
+  /** Compresses output, and flushes the compressor whenever the connection is flushed. */
   @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
   private static final class Output extends ChannelOutboundHandlerAdapter {
     private static final int BUFFER_BYTES = 16 * 1024;
 
     private final Deflater deflater;
 
-    /** Whether the compressor may still have buffered output. */
     private boolean unflushed;
 
     Output(int level) {
@@ -156,7 +151,7 @@ public record DeflateLayer(int level) implements TransportLayer {
         output.release();
         return false;
       }
-      output.writerIndex(count).capacity(count); // backpressure misses spare capacity
+      output.writerIndex(count).capacity(count); // backpressure ignores spare capacity
       context.write(output, context.voidPromise());
       return count == BUFFER_BYTES;
     }

@@ -10,9 +10,8 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * Decompresses input in small pieces, one per read, because it can expand a thousandfold.
- * Compressed input is buffered here, and the socket is not read until all of it has been
- * decompressed.
+ * A handler that decompresses only a small piece of input per read, because compressed input can
+ * expand a thousandfold. It reads from the socket only after decompressing all buffered input.
  */
 abstract class PausableInput extends ChannelDuplexHandler {
   private final Deque<ByteBuf> waiting = new ArrayDeque<>();
@@ -53,10 +52,7 @@ abstract class PausableInput extends ChannelDuplexHandler {
     }
   }
 
-  /**
-   * Decompresses each piece in a separate task, so that highly compressed input cannot monopolize
-   * the loop.
-   */
+  /** Decompresses each piece in a separate task, so that one client cannot monopolize the loop. */
   @Override
   public void read(ChannelHandlerContext context) {
     wanted = true;

@@ -20,8 +20,8 @@ public record SnappyLayer() implements TransportLayer {
   }
 
   /**
-   * Feeds the Netty decoder small pieces, because it always decompresses its entire input, and
-   * Snappy data can expand 21-fold.
+   * Splits the input into small slices. Netty decompresses all the input that it receives at once,
+   * and Snappy data can expand 21-fold.
    */
   private static final class Slices extends PausableInput {
     private static final int SLICE_BYTES = 4 * 1024;
@@ -38,17 +38,11 @@ public record SnappyLayer() implements TransportLayer {
     }
   }
 
-  /**
-   * Immediately rejects any chunk larger than the worst-case encoding of 64 KiB. The Netty decoder
-   * would buffer chunks of up to 16 MiB, but the format allows only 64 KiB of data per chunk.
-   */
+  /** Rejects chunks with over 64 KiB of data, the format's limit. Netty would buffer 16 MiB. */
   private static final class Chunks extends SnappyFrameDecoder {
     private static final int DATA_BYTES = 64 * 1024;
 
-    /**
-     * Maximum size of a chunk: the header, the checksum, and the worst-case size of incompressible
-     * data.
-     */
+    /** The header, the checksum, and Snappy's worst-case encoding of incompressible data. */
     private static final int CHUNK_BYTES_MAX = 4 + 4 + 32 + DATA_BYTES + DATA_BYTES / 6;
 
     Chunks() {

@@ -15,13 +15,7 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 
-/**
- * Server-side TLS.
- *
- * @param handshakes runs the handshake cryptography, which would block an event loop
- * @param onSuccess receives the session after the handshake
- * @param onFailure receives the reason if the handshake fails
- */
+/** Server-side TLS. {@code handshakes} runs the cryptography that would block an event loop. */
 public record TlsLayer(
     SSLEngine engine,
     Executor handshakes,
@@ -32,8 +26,7 @@ public record TlsLayer(
 
   /**
    * The maximum number of consecutive TLS records without application data. The JDK copies a
-   * partial handshake message whenever a fragment arrives, so many tiny fragments would stall the
-   * thread.
+   * partial handshake message for each new fragment, so many tiny fragments would stall the thread.
    */
   public static final int CONTROL_RECORDS_MAX = 128;
 
@@ -42,7 +35,6 @@ public record TlsLayer(
     pipeline.addBefore(before, "tls", handler());
   }
 
-  /** Creates the Netty handler. */
   @SuppressWarnings("FutureReturnValueIgnored") // addListener returns the same future
   public SslHandler handler() {
     SslHandler handler = new Handler(engine, handshakes);
@@ -127,10 +119,7 @@ public record TlsLayer(
       return output == null ? 0 : output.totalPendingWriteBytes();
     }
 
-    /**
-     * Ignores exceptions once the handler has been removed. A handshake task can still fail on its
-     * thread after the client has disconnected, which is not an error.
-     */
+    /** Ignores a handshake task that fails after the client has disconnected. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) throws Exception {
       if (!context.isRemoved()) {

@@ -8,10 +8,7 @@ public sealed interface TransportLayer permits TlsLayer, SnappyLayer, DeflateLay
   /** Inserts the layer between the socket and the handler {@code before}. */
   void addTo(ChannelPipeline pipeline, String before);
 
-  /**
-   * Whether the layer buffers output until the client has also enabled it. TLS does, because it
-   * starts with a handshake.
-   */
+  /** Whether the layer buffers output until the client has responded, as in a TLS handshake. */
   default boolean awaitsClient() {
     return false;
   }

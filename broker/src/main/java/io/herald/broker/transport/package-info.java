@@ -1,7 +1,5 @@
 /**
  * TLS, snappy and deflate between a client's commands and its socket, as Netty pipeline handlers.
- * This package is independent of the NSQ protocol, and connections without these layers do not use
- * it.
  *
  * <pre>
  *   socket ──► TLS ──► snappy or deflate ──► connection

@@ -6,11 +6,7 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import java.util.Arrays;
 
-/**
- * One or more adjacent message frames in an immutable array, which may also contain other frames.
- *
- * @param count number of frames
- */
+/** {@code count} adjacent message frames in an immutable array, which may contain others too. */
 public record FrameSlice(byte[] array, int from, int to, int count) {
 
   public int sizeBytes() {
@@ -22,15 +18,11 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return array == next.array && to == next.from;
   }
 
-  /** A copy of the frames in a separate array. */
   public FrameSlice copied() {
     return new FrameSlice(Arrays.copyOfRange(array, from, to), 0, sizeBytes(), count);
   }
 
-  /**
-   * Returns a copy of the frames with the timestamps that their publishers supplied, or this slice
-   * itself if there are no such timestamps.
-   */
+  /** A copy with the timestamps that publishers supplied; this slice itself if there are none. */
   public FrameSlice withTimestamps(long firstOffset, Headers headers) {
     if (!headers.timestamps().isAnyWithin(firstOffset, firstOffset + count)) {
       return this;
@@ -40,10 +32,7 @@ public record FrameSlice(byte[] array, int from, int to, int count) {
     return copy;
   }
 
-  /**
-   * Returns the frames with their headers in the layout that a consumer requested, or this slice
-   * itself if there is nothing to add.
-   */
+  /** A copy with headers in the consumer's layout; this slice itself if there is nothing to add. */
   public FrameSlice withHeaders(long firstOffset, Headers headers, Headers.Layout layout) {
     if (layout == Headers.Layout.NONE
         || (layout == Headers.Layout.WITH_KEY

@@ -21,10 +21,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.function.Function;
 
-/**
- * Configures how Jackson serializes records, both between nodes and over HTTP: by component, with
- * some types converted to a surrogate type.
- */
+/** Configures Jackson to serialize records by component, both between nodes and over HTTP. */
 public final class Shapes {
   private final SimpleModule module = new SimpleModule("herald");
 
@@ -57,11 +54,7 @@ public final class Shapes {
     return add(type, String.class, write, read);
   }
 
-  /**
-   * Adds a type that is serialized as another type.
-   *
-   * @param read throws an IllegalArgumentException for an invalid value
-   */
+  /** Serializes {@code type} as {@code shape}. {@code read} may throw IllegalArgumentException. */
   public <T, S> Shapes add(
       Class<T> type, Class<S> shape, Function<T, S> write, Function<S, T> read) {
     module.addSerializer(

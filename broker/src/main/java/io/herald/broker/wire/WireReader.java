@@ -36,7 +36,6 @@ public final class WireReader extends VarintReader {
     return head;
   }
 
-  /** A number from 0 to Integer.MAX_VALUE. */
   public int unsignedInt() {
     return Math.toIntExact(unsigned());
   }

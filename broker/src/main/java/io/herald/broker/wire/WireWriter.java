@@ -64,19 +64,16 @@ public final class WireWriter extends VarintWriter {
     text(refs.toSerializationFormat(actor));
   }
 
-  /** Writes frames without ID and timestamp. */
+  /** Appends messages to the message data, omitting each frame's message ID and timestamp. */
   public void newFrames(byte[] frames, int count) {
     bulk.add(new Bodies(frames, count));
   }
 
-  /**
-   * Appends a slice's frames to the message data. The boundaries between slices are not recorded.
-   */
+  /** Appends a slice's frames to the message data, without marking where the slice ends. */
   public void frames(FrameSlice slice) {
     bulk.add(new Frames(slice));
   }
 
-  /** The message in a new array. */
   @Override
   public byte[] toByteArray() {
     byte[] headBytes = super.toByteArray();
@@ -92,7 +89,7 @@ public final class WireWriter extends VarintWriter {
 
   private void write(byte[] headBytes, ByteBuffer out) {
     int length = headBytes.length;
-    // written byte by byte, because the byte order of the buffer may differ
+    // big-endian, whatever the byte order of the buffer
     out.put((byte) (length >> 24));
     out.put((byte) (length >> 16));
     out.put((byte) (length >> 8));

@@ -134,9 +134,7 @@ public final class YouzanCommands implements Administration {
                     : CompletableFuture.failedStage(failure));
   }
 
-  /**
-   * Creates the topic and channel if necessary. Fails if the requested partition does not exist.
-   */
+  /** Creates the topic and channel if necessary. Fails if the requested partition is missing. */
   private CompletionStage<Done> open(Sub sub) {
     return openTopic(sub)
         .thenCompose(
@@ -144,9 +142,9 @@ public final class YouzanCommands implements Administration {
   }
 
   /**
-   * Creates an ephemeral channel if the start position is valid. It is created only in the
-   * consumer's partitions, because a partition in which it never gets a consumer would never delete
-   * it.
+   * Checks the start position, and creates an ephemeral channel only in the partitions that the
+   * consumer reads. A partition deletes such a channel when its last consumer leaves, so in the
+   * other partitions the channel would never be deleted.
    */
   private CompletionStage<Done> openEphemeral(Sub sub, SeekTarget target) {
     return openTopic(sub)
@@ -207,7 +205,8 @@ public final class YouzanCommands implements Administration {
   private static PartitionResults logged(Sub sub, PartitionResults results) {
     long skipped = ChannelSeek.skipped(results);
     String text =
-        "topic {} channel {}: moved to {} for a consumer's SUB_ADVANCED, which discarded {} unfinished messages";
+        "topic {} channel {}: moved to {} for a consumer's SUB_ADVANCED,"
+            + " which discarded {} unfinished messages";
     if (skipped > 0 && !sub.channel().isEphemeral()) {
       LOG.warn(text, sub.topic(), sub.channel(), sub.start(), skipped);
     } else {
@@ -217,9 +216,9 @@ public final class YouzanCommands implements Administration {
   }
 
   /**
-   * Sets a channel's {@code order-by} to partition order, unless it is already set. Channels of
-   * ordered topics get the setting too, because it prevents older messages from being redelivered
-   * after a failover, which Youzan's Java client would reject.
+   * Sets a channel's {@code order-by} to partition order, unless it is already set. This is needed
+   * even on an ordered topic: without it, a failover can redeliver older messages, which Youzan's
+   * Java client rejects.
    */
   public record OrderChannel(ChannelName channel) implements Reconfiguration {
     @Override
@@ -237,7 +236,6 @@ public final class YouzanCommands implements Administration {
     }
   }
 
-  /** Asks a channel for its number of {@link Consumers}. */
   public record CountConsumers(ChannelName channel, int partition)
       implements ChannelRequest, Retryable {
     @Override

@@ -17,12 +17,14 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The secret is sent to an HTTPS auth server only if its certificate is trusted. */
 @Timeout(60)
+@Tag("long")
 class AuthOverTlsTest {
   private static final TestCertificates CA = TestCertificates.create("our CA");
 

@@ -361,12 +361,12 @@ class AuthServersTest {
   void concurrentQueriesAreLimited() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
     CountDownLatch full = new CountDownLatch(AuthServers.QUERIES_MAX);
-    HttpHandler held = after(released);
+    HttpHandler delayed = after(released);
     try (TestAuthServer server =
             new TestAuthServer(
                 exchange -> {
                   full.countDown();
-                  held.handle(exchange);
+                  delayed.handle(exchange);
                 });
         AuthServers servers = asking("--http-client-request-timeout=30s", server.address())) {
       List<CompletableFuture<AuthGrant>> queries = new ArrayList<>();
@@ -419,12 +419,12 @@ class AuthServersTest {
   void aCanceledQueryFreesItsSlot() throws Exception {
     CountDownLatch released = new CountDownLatch(1);
     CountDownLatch full = new CountDownLatch(AuthServers.QUERIES_MAX);
-    HttpHandler held = after(released);
+    HttpHandler delayed = after(released);
     try (TestAuthServer server =
             new TestAuthServer(
                 exchange -> {
                   full.countDown();
-                  held.handle(exchange);
+                  delayed.handle(exchange);
                 });
         AuthServers servers = asking("--http-client-request-timeout=30s", server.address())) {
       List<CompletableFuture<AuthGrant>> queries =

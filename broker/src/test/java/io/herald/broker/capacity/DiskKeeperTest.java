@@ -18,6 +18,7 @@ import io.herald.broker.capacity.DiskPressure.Step;
 import io.herald.broker.capacity.DiskReserve.Room;
 import io.herald.broker.stats.DiskStats;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.journal.Compression;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
@@ -101,7 +102,7 @@ class DiskKeeperTest {
       reserve.freeFor(partition, KEY);
 
       Duration waited = timeUntil(time, () -> !isWaiting.get() || reserve.rejection(KEY) != null);
-      assertThat(waited).isGreaterThanOrEqualTo(DiskKeeper.MOVE_MAX);
+      assertThat(waited).isGreaterThanOrEqualTo(Timeouts.FAILOVER);
       Await.until("it waits no longer", () -> !isWaiting.get());
       assertThat(reserve.rejection(KEY)).contains("the disk is full");
 
@@ -201,7 +202,7 @@ class DiskKeeperTest {
       free.set(15 * MIB);
       node.isUploading = true;
       node.until(() -> node.reserve.roomFor(KEY, 1) == Room.SOON);
-      node.time.timePasses(DiskKeeper.DELAY_MAX);
+      node.time.timePasses(Timeouts.SPACE_WAIT);
       node.until(() -> node.reserve.roomFor(KEY, 1) == Room.SHORT);
       long offers = node.offers.get();
       node.until(() -> node.offers.get() > offers + 1);
@@ -243,7 +244,7 @@ class DiskKeeperTest {
   }
 
   @Test
-  void aFullDiskAffectsOnlyThePartitionsThatItHolds() {
+  void aFullDiskAffectsOnlyThePartitionsThatItStores() {
     try (var node = new ThreeGroups(1, 200, 200)) {
       node.check();
 

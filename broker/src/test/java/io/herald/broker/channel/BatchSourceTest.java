@@ -89,7 +89,7 @@ class BatchSourceTest {
     }
   }
 
-  /** Otherwise it would hold a batch of up to 1 MiB for as long as it has no consumer. */
+  /** Otherwise it would keep a batch of up to 1 MiB for as long as it has no consumer. */
   @Test
   void aChannelWithoutConsumersKeepsNoMessagesInMemory() {
     try (PartitionWorld world = PartitionWorld.embedded(directory, "orders", Limits.WIDE)) {

@@ -25,7 +25,7 @@ class DeliverPartsTest {
   }
 
   @Test
-  void partsHoldAllMessagesInOrderWithinTheSizeLimit() {
+  void partsContainAllMessagesInOrderWithinTheSizeLimit() {
     long seed = Long.getLong("herald.model.seed", new Random().nextLong());
     Random random = new Random(seed);
     for (int round = 0; round < 3000; round++) {

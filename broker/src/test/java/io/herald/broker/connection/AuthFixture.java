@@ -14,7 +14,7 @@ import io.herald.broker.auth.TestAuthServer;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;
-import io.herald.protocol.command.CommandDecoder;
+import io.herald.protocol.command.CommandLimits;
 import io.herald.protocol.message.MessageFrame;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Sessions whose clients must authenticate, with a real auth server. */
 @ResourceLock("AuthFixture") // its subclasses share an actor system
 abstract class AuthFixture {
-  static final int SECRET_BYTES_MAX = CommandDecoder.INTRODUCTION_BYTES_MAX;
+  static final int SECRET_BYTES_MAX = CommandLimits.INTRODUCTION_BYTES_MAX;
   static final String AUTH = withBody("AUTH", "open sesame");
   static final String AUTHED =
       "{\"identity\":\"ann\",\"identity_url\":\"http://ann\",\"permission_count\":1}";

@@ -10,14 +10,16 @@ import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicsProtocol;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** When a grant expires, the client's commands wait until it is renewed. */
 @Timeout(120)
+@Tag("long")
 class AuthenticationRenewalTest extends AuthFixture {
   /** Publishes until the grant has expired and the next PUB is waiting for a new one. */
-  private static int publishUntilItIsHeld(SessionFixture client) {
+  private static int publishUntilItWaits(SessionFixture client) {
     for (int published = 0; ; published++) {
       client.send(pub("orders", "n" + published));
       if (!client.session.wantsInput()) {
@@ -35,15 +37,15 @@ class AuthenticationRenewalTest extends AuthFixture {
     for (int round = 2; round <= 3; round++) {
       CountDownLatch released = new CountDownLatch(1);
       server.responds(after(released, saying(200, granting(1, "orders"))));
-      int held = publishUntilItIsHeld(client);
-      assertThat(held).isPositive();
+      int waiting = publishUntilItWaits(client);
+      assertThat(waiting).isPositive();
       client.hearsNothing();
       client.partition.expectNoMessage();
       released.countDown();
       client.hear();
       assertThat(server.requests()).hasSize(round);
       Append append = client.append();
-      assertThat(bodies(append)).containsExactly("n" + held);
+      assertThat(bodies(append)).containsExactly("n" + waiting);
       client.store(append);
       assertThat(client.frames()).containsExactly("OK");
     }
@@ -51,17 +53,17 @@ class AuthenticationRenewalTest extends AuthFixture {
   }
 
   @Test
-  void aPartlyHeldChunkIsExecutedOnceAndInOrder() {
+  void aPartlyDelayedChunkIsExecutedOnceAndInOrder() {
     server.responds(saying(200, granting(1, "orders", "bills")));
     SessionFixture client = authed().open("orders", "bills");
     CountDownLatch released = new CountDownLatch(1);
     server.responds(after(released, saying(200, granting(60, "orders", "bills"))));
-    publishUntilItIsHeld(client);
+    publishUntilItWaits(client);
     client.send(mpub("bills", "two", "three"), withBody("DPUB orders 1", "four"), "NOP\n");
     client.hearsNothing();
     released.countDown();
     client.hear();
-    Append held = client.append();
+    Append waiting = client.append();
     Append bills = client.append();
     Append orders = client.append();
     assertThat(bodies(bills)).containsExactly("two", "three");
@@ -69,16 +71,16 @@ class AuthenticationRenewalTest extends AuthFixture {
     client.store(orders);
     client.store(bills);
     assertThat(client.frames()).isEmpty();
-    client.store(held);
+    client.store(waiting);
     assertThat(client.frames()).containsExactly("OK", "OK", "OK");
   }
 
   @Test
-  void aHeldSubResumes() {
+  void aDelayedSubResumes() {
     server.responds(saying(200, granting(1, "orders")));
     SessionFixture consumer = authed();
     SessionFixture producer = authed().open("orders");
-    publishUntilItIsHeld(producer);
+    publishUntilItWaits(producer);
     consumer.send("SUB orders ch\n"); // its grant is older, so it has also expired
     assertThat(consumer.session.wantsInput()).isFalse();
     consumer.topics.expectNoMessage();
@@ -115,7 +117,7 @@ class AuthenticationRenewalTest extends AuthFixture {
       server.responds(saying(200, granting(1, "orders")));
       SessionFixture client = authed().open("orders");
       server.responds(saying(200, answer));
-      publishUntilItIsHeld(client);
+      publishUntilItWaits(client);
       client.hear();
       isRejected(client, "E_UNAUTHORIZED AUTH failed for PUB on \"orders\" \"\"");
     }

@@ -224,11 +224,11 @@ class AuthenticationTest extends AuthFixture {
   void aClosingConnectionCancelsItsQuery() throws Exception {
     CountDownLatch asked = new CountDownLatch(1);
     CountDownLatch released = new CountDownLatch(1);
-    HttpHandler held = after(released, saying(200, ANYTHING));
+    HttpHandler delayed = after(released, saying(200, ANYTHING));
     server.responds(
         exchange -> {
           asked.countDown();
-          held.handle(exchange);
+          delayed.handle(exchange);
         });
     SessionFixture client = session();
     client.send(AUTH);

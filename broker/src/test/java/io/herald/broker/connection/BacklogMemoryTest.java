@@ -49,7 +49,7 @@ class BacklogMemoryTest {
   }
 
   private long backlogBytes() {
-    return client.session.heldBytes() - client.session.unreservedBytes();
+    return client.session.heapBytes() - client.session.unreservedBytes();
   }
 
   private void subscribe() {

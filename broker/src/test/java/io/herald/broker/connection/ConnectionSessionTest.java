@@ -55,7 +55,7 @@ class ConnectionSessionTest {
     assertThat(client.frames()).containsExactly("OK");
   }
 
-  /** Each report replaces a timer, and the scheduler holds cancelled timers for seconds. */
+  /** Each report replaces a timer, and the scheduler keeps cancelled timers for seconds. */
   @Test
   void aChunkChangesTheHeartbeatIntervalAtMostOnce() {
     SessionFixture client = beginningWith("  V2");

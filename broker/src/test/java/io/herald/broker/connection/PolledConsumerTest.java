@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class PolledConsumerTest {
@@ -102,6 +103,7 @@ class PolledConsumerTest {
 
   /** An empty response would suggest that the channel exists, and gets all later messages. */
   @Test
+  @Tag("long")
   void aShortWaitLeavesATopicTimeToStartAndFailsWithoutASubscription() {
     long start = System.nanoTime();
     spawn(Duration.ofMillis(1));

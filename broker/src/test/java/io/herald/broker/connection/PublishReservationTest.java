@@ -12,7 +12,7 @@ import io.herald.broker.request.Cancellation;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;
-import io.herald.protocol.command.CommandDecoder.Unfinished;
+import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
@@ -161,7 +161,7 @@ class PublishReservationTest {
   void aPublishThatWaitsForMemoryIsDiscardedAfterTheEarlierReplies() {
     long others = client.memory.recount(0, client.memory.bytesMax());
     client.send(pub("orders", "1"), longPub("orders").substring(0, LONG / 2));
-    assertThat(client.session.isHolding()).isTrue();
+    assertThat(client.session.isPublishDelayed()).isTrue();
     client.session.discardUnsent();
     assertThat(client.memory.hasWaiters()).isFalse();
     client.store(client.append());

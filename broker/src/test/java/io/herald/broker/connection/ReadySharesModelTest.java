@@ -34,7 +34,7 @@ class ReadySharesModelTest {
     int ready;
     boolean isListening;
     int atClient;
-    int stale; // held by the client but timed out, so a FIN has no effect
+    int stale; // received by the client but timed out, so a FIN has no effect
 
     void hear(Told told) {
       inFlight -= Math.min(inFlight, told.finished());
@@ -204,7 +204,7 @@ class ReadySharesModelTest {
       return channels.stream().mapToLong(channel -> channel.waiting + channel.inFlight).sum();
     }
 
-    /** Delivers all pending messages and lets the client finish everything that it holds. */
+    /** Delivers all pending messages and lets the client finish everything that it has. */
     void exchange() {
       transmit();
       for (int partition = 0; partition < channels.size(); partition++) {

@@ -362,7 +362,7 @@ class SubscriptionTest {
     assertThat(client.frames()).containsExactly("OK");
   }
 
-  /** Its next owner may need a moment. */
+  /** Its next leader may need a moment. */
   @Test
   void aChannelThatHasMovedIsRetriedSoon() {
     subscribe(1);

@@ -10,8 +10,8 @@ import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.ConnectionMessage.TopicOpened;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol.Append;
-import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.limit.TopicTraffic.Counts;
+import io.herald.broker.limit.Waiting;
 import io.herald.config.TopicSettings;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -47,7 +47,7 @@ class ThrottleTest {
   }
 
   @Test
-  void aHeldPublishBlocksTheLaterOnesUntilTheLimitAllowsIt() {
+  void aDelayedPublishBlocksTheLaterOnesUntilTheLimitAllowsIt() {
     exhaust("wait");
     client.send(withBody("DPUB t 5", "c"), pub("t", "d"), pub("t", "e"));
     client.session.retryThrottled();
@@ -67,7 +67,7 @@ class ThrottleTest {
     limit("wait");
     var flood =
         FramedMessages.of(Collections.nCopies(10, new byte[1]), 0, PublishMetadata.of("other:1"));
-    client.traffic.find(T).admit(flood.demand(), "other:1", TopicTraffic.Waiting.IMPOSSIBLE);
+    client.traffic.find(T).admit(flood.demand(), "other:1", Waiting.IMPOSSIBLE);
     client.open("t").send(pub("t", "a"));
     assertThat(client.session.isThrottled()).isTrue();
     assertThat(client.session.throttledMillis()).isEqualTo(250);
@@ -123,7 +123,7 @@ class ThrottleTest {
   }
 
   @Test
-  void aHeldPublishGivesUpItsReservationAndIsChargedUntilTheConnectionEnds() {
+  void aDelayedPublishGivesUpItsReservationAndIsChargedUntilTheConnectionEnds() {
     exhaust("wait");
     String large = pub("t", "x".repeat(60_000));
     client.send(large.substring(0, 100));
@@ -136,7 +136,7 @@ class ThrottleTest {
   }
 
   @Test
-  void aPublishIsRejectedIfHeldOnesAlreadyFillTheirPartOfTheMemory() {
+  void aPublishIsRejectedIfDelayedOnesAlreadyFillTheirPartOfTheMemory() {
     exhaust("wait");
     client.memory.throttled().of(new TopicName("t")).add(client.memory.throttled().bytesMax());
     client.send(pub("t", "c"));

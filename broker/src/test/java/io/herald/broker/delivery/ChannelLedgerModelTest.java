@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
  * it, {@code -Dfaults.profile=long} runs a million steps.
  */
 class ChannelLedgerModelTest {
-  private static final int STEPS = Volume.of(100_000, 1_000_000);
+  private static final int STEPS = Volume.of(25_000, 100_000, 1_000_000);
   private static final int STEPS_PER_RUN =
       25_000; // then the channel is drained and a new run starts
   private static final int BACKLOG_MAX = 20_000;
@@ -252,7 +252,7 @@ class ChannelLedgerModelTest {
     if (random.nextInt(20) == 0) {
       answer(
           consumer.id,
-          random.nextLong(model.tail() + 2) - 1); // usually a message that it does not hold
+          random.nextLong(model.tail() + 2) - 1); // usually a message that is not in flight to it
     }
   }
 
@@ -286,7 +286,7 @@ class ChannelLedgerModelTest {
   }
 
   private void remember(long consumer, long offset) {
-    if (model.holds(consumer, offset)) {
+    if (model.isInFlight(consumer, offset)) {
       model.consumers.get(consumer).got.add(offset);
     }
   }
@@ -479,8 +479,8 @@ class ChannelLedgerModelTest {
       consumer.readyCount = random.nextInt(10) == 0 ? random.nextInt(2500) : random.nextInt(60);
       ledger.ready(consumer.id, consumer.readyCount);
     } else if (dice < 98) {
-      consumer.held = random.nextInt(3) == 0;
-      ledger.hold(consumer.id, consumer.held);
+      consumer.isOutputFull = random.nextInt(3) == 0;
+      ledger.outputFull(consumer.id, consumer.isOutputFull);
     } else {
       model.paused = random.nextInt(3) == 0;
       ledger.pause(model.paused);

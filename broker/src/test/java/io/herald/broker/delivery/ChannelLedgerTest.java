@@ -25,7 +25,7 @@ class ChannelLedgerTest extends LedgerFixture {
   }
 
   @Test
-  void aMessageCanBeSettledOnlyByTheConsumerThatHoldsIt() {
+  void aMessageCanBeSettledOnlyByTheConsumerThatReceivedIt() {
     consumer(1, 1);
     offer(1);
     consumer(2, 1);
@@ -73,14 +73,14 @@ class ChannelLedgerTest extends LedgerFixture {
   }
 
   @Test
-  void aHeldConsumerGetsNothing() {
+  void aConsumerWithAFullOutputBufferGetsNothing() {
     consumer(1, 10);
     consumer(2, 10);
-    ledger.hold(1, true);
+    ledger.outputFull(1, true);
     assertThat(ledger.capacity()).isEqualTo(10);
     assertThat(offer(20)).isEqualTo(10);
     assertThat(delivered).containsExactly("2:0+10");
-    ledger.hold(1, false);
+    ledger.outputFull(1, false);
     assertThat(ledger.capacity()).isEqualTo(10);
   }
 

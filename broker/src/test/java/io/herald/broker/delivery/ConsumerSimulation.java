@@ -213,7 +213,7 @@ abstract class ConsumerSimulation {
 
     void touch() {
       Stream.of(buffered, running, done)
-          .forEach(held -> held.forEach(message -> respond(message, Response.TOUCH)));
+          .forEach(messages -> messages.forEach(message -> respond(message, Response.TOUCH)));
     }
 
     private void respond(Message message, Response response) {

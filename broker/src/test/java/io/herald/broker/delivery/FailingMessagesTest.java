@@ -34,7 +34,7 @@ class FailingMessagesTest {
     final int maxInFlight;
     final boolean backsOff;
     final long requeueDelay; // multiplied by the attempts; negative = never responds
-    final Deque<Long> held = new ArrayDeque<>();
+    final Deque<Long> received = new ArrayDeque<>();
     int level;
     long pausedTo;
 
@@ -82,7 +82,7 @@ class FailingMessagesTest {
   void healthyMessagesGetThroughAndFailedOnesAreRedelivered() {
     Long replayed = Long.getLong("herald.model.seed");
     long seed = replayed != null ? replayed : System.nanoTime();
-    for (int round = 0; round < Volume.of(20, 10_000); round++, seed++) {
+    for (int round = 0; round < Volume.of(4, 20, 10_000); round++, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {
@@ -150,7 +150,7 @@ class FailingMessagesTest {
     long next = tail < published.length ? published[tail] : Long.MAX_VALUE;
     next = Math.min(next, ledger.nextWakeMillis());
     for (Client client : clients) {
-      next = client.held.isEmpty() ? next : now;
+      next = client.received.isEmpty() ? next : now;
       next = client.pausedTo > now ? Math.min(next, client.pausedTo) : next;
     }
     now = Math.max(now + 1, next);
@@ -159,8 +159,8 @@ class FailingMessagesTest {
     }
     ledger.expire(now);
     for (Client client : clients) {
-      for (int i = 0; i < 5 && !client.held.isEmpty(); i++) {
-        answer(client, client.held.remove());
+      for (int i = 0; i < 5 && !client.received.isEmpty(); i++) {
+        answer(client, client.received.remove());
       }
       ledger.ready(client.id, client.ready(now));
     }
@@ -221,7 +221,7 @@ class FailingMessagesTest {
 
   private void deliver(long consumer, long offset, int attempt) {
     attempts[(int) offset] = attempt;
-    clients.get((int) consumer).held.add(offset);
+    clients.get((int) consumer).received.add(offset);
     if (kinds == 1 && attempt > 1 && attempt <= failures[(int) offset]) {
       failedAgain++;
       assertThat(failedAgain - 2L * inFlightMax)

@@ -38,7 +38,7 @@ class FairnessTest {
       ledger.addConsumer(id, 1000, 0, Proximity.ZONE);
       ledger.ready(id, readyCount);
     }
-    long[] holder = new long[MESSAGES + batch];
+    long[] recipient = new long[MESSAGES + batch];
     Random random = new Random(5);
     long oldest = 0;
     while (ledger.readOffset() < MESSAGES) {
@@ -50,12 +50,12 @@ class FairnessTest {
           NOW,
           (consumer, first, count) -> {
             got[(int) consumer] += count;
-            Arrays.fill(holder, (int) first, (int) first + count, consumer);
+            Arrays.fill(recipient, (int) first, (int) first + count, consumer);
           });
-      // Settlements arrive in bursts, from the consumers that hold the oldest messages.
+      // Settlements arrive in bursts, from the consumers that have the oldest messages.
       long until = oldest + random.nextInt(2 * batch) + (ledger.capacity() == 0 ? 1 : 0);
       for (; oldest < Math.min(until, ledger.readOffset()); oldest++) {
-        ledger.finish(holder[(int) oldest], oldest);
+        ledger.finish(recipient[(int) oldest], oldest);
       }
     }
     double share = (double) ledger.readOffset() / consumers;

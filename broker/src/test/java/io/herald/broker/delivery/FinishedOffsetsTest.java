@@ -33,7 +33,7 @@ class FinishedOffsetsTest {
       }
     }
     Collections.shuffle(offsets, new Random(4));
-    messages.append(1, MessageSlots.IN_FLIGHT, 1, 0, 0, 0); // holds the floor at 0
+    messages.append(1, MessageSlots.IN_FLIGHT, 1, 0, 0, 0); // keeps the floor at 0
     offsets.forEach(finished::add);
     OffsetRanges ranges = finished.drain(0);
     assertThat(ranges.rangeCount()).isEqualTo(101);

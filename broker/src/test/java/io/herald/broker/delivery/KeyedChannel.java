@@ -47,7 +47,7 @@ final class KeyedChannel {
     int deliveredIn = NEVER; // the epoch
   }
 
-  private record Held(long consumer, long offset) {}
+  private record Unanswered(long consumer, long offset) {}
 
   private final Random random;
   private final Limits limits;
@@ -55,7 +55,7 @@ final class KeyedChannel {
   private final boolean isSelective; // whether consumers filter and sample
   private final List<Message> log = new ArrayList<>();
   private final StoredCursor cursor = new StoredCursor();
-  private final List<Held> held = new ArrayList<>();
+  private final List<Unanswered> unanswered = new ArrayList<>();
   private final List<Long> fetched = new ArrayList<>();
   private ChannelLedger ledger;
   private Order order;
@@ -105,7 +105,7 @@ final class KeyedChannel {
     LongStream.rangeClosed(1, CONSUMERS).forEach(this::subscribe);
     flushing = null;
     learning = null;
-    held.clear();
+    unanswered.clear();
     fetched.clear();
   }
 
@@ -288,7 +288,7 @@ final class KeyedChannel {
       }
     }
     at(offset).deliveredIn = epoch;
-    held.add(new Held(consumer, offset));
+    unanswered.add(new Unanswered(consumer, offset));
   }
 
   /** The invariant, for a message that is being delivered and another one with its key. */
@@ -329,8 +329,8 @@ final class KeyedChannel {
   }
 
   private void answer() {
-    for (int left = random.nextInt(10); left > 0 && !held.isEmpty(); left--) {
-      Held message = held.remove(random.nextInt(held.size()));
+    for (int left = random.nextInt(10); left > 0 && !unanswered.isEmpty(); left--) {
+      Unanswered message = unanswered.remove(random.nextInt(unanswered.size()));
       int dice = random.nextInt(20);
       if (dice < 16) {
         finish(message);
@@ -342,7 +342,7 @@ final class KeyedChannel {
     }
   }
 
-  private void finish(Held message) {
+  private void finish(Unanswered message) {
     at(message.offset()).mayBeFinished |= ledger.finish(message.consumer(), message.offset());
   }
 
@@ -609,8 +609,8 @@ final class KeyedChannel {
       work();
       unblock();
       deadLetter();
-      held.forEach(this::finish);
-      held.clear();
+      unanswered.forEach(this::finish);
+      unanswered.clear();
     }
     LongStream.range(0, log.size()).forEach(this::checkNotLost);
     for (int left = 4; left > 0; left--) {

@@ -8,8 +8,8 @@ import io.herald.broker.delivery.LedgerView.MessageState;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -70,7 +70,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     assertThat(ledger.hasDeadLetters()).as("the second failure has no reason").isFalse();
     redeliverAll(NOW);
     ledger.reportFailure(0, 2, "third");
-    assertThat(ledger.holds(1, 0)).isTrue();
+    assertThat(ledger.isInFlight(1, 0)).isTrue();
     ledger.requeue(1, 0, MINUTE, NOW);
     assertThat(ledger.deadLetters().why(0)).isEqualTo("third");
   }

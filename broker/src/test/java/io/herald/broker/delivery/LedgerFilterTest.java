@@ -132,7 +132,7 @@ class LedgerFilterTest extends LedgerFixture {
     ledger.filter(offset -> 1L << (1 + offset % kinds), false);
     Map<Long, Integer> wishes = new HashMap<>();
     Set<Long> finished = new HashSet<>();
-    Set<Long> held = new HashSet<>();
+    Set<Long> inFlight = new HashSet<>();
     long id = 0;
     for (int step = 0; finished.size() < 300; step++) {
       assertThat(step).isLessThan(100_000);
@@ -155,7 +155,7 @@ class LedgerFilterTest extends LedgerFixture {
             (consumer, first, many) -> {
               for (long offset = first; offset < first + many; offset++) {
                 assertThat(offset % kinds).isEqualTo(wishes.get(consumer).longValue());
-                held.add(offset);
+                inFlight.add(offset);
               }
             });
       }
@@ -166,19 +166,19 @@ class LedgerFilterTest extends LedgerFixture {
             NOW,
             (consumer, given, attempts) -> {
               assertThat(given % kinds).isEqualTo(wishes.get(consumer).longValue());
-              held.add(given);
+              inFlight.add(given);
             });
       }
-      for (long offset : Set.copyOf(held)) {
-        long holder = ledger.view().at(offset).consumer();
+      for (long offset : Set.copyOf(inFlight)) {
+        long recipient = ledger.view().at(offset).consumer();
         int dice = random.nextInt(10);
         if (dice < 3) {
-          assertThat(ledger.finish(holder, offset)).isTrue();
+          assertThat(ledger.finish(recipient, offset)).isTrue();
           finished.add(offset);
-          held.remove(offset);
+          inFlight.remove(offset);
         } else if (dice == 3) {
-          ledger.requeue(holder, offset, 0, NOW);
-          held.remove(offset);
+          ledger.requeue(recipient, offset, 0, NOW);
+          inFlight.remove(offset);
         }
       }
       assertThat(ledger.view().counts().differences()).isEmpty();

@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -45,7 +46,7 @@ class LedgerMemoryTest extends LedgerFixture {
   }
 
   private final BitSet received = new BitSet();
-  private final List<Long> held = new ArrayList<>();
+  private final List<Long> inFlight = new ArrayList<>();
   private CursorState cursor = CursorState.startingAt(0);
   private Delays delays = Delays.EQUAL;
   private MessageBatch log;
@@ -66,6 +67,7 @@ class LedgerMemoryTest extends LedgerFixture {
 
   @ParameterizedTest
   @MethodSource("cases")
+  @Tag("long")
   void deferredMessagesUseLittleMemoryAndAreDeliveredOnceOnTimeAfterARestart(
       Delays pattern, int batch, MemoryPressure pressure) {
     delays = pattern;
@@ -185,7 +187,7 @@ class LedgerMemoryTest extends LedgerFixture {
                 now,
                 (consumer, first, n) -> LongStream.range(first, first + n).forEach(this::receive));
         assertThat(taken).as("taken at offset %d", from).isPositive();
-        finishHeld();
+        finishInFlight();
       }
     }
   }
@@ -195,12 +197,12 @@ class LedgerMemoryTest extends LedgerFixture {
       throw new AssertionError(offset + " is repeated, or " + (now - due(offset)) + " ms late");
     }
     received.set((int) offset);
-    held.add(offset);
+    inFlight.add(offset);
   }
 
-  private void finishHeld() {
-    held.forEach(offset -> ledger.finish(1, offset));
-    held.clear();
+  private void finishInFlight() {
+    inFlight.forEach(offset -> ledger.finish(1, offset));
+    inFlight.clear();
   }
 
   private void load() {
@@ -223,7 +225,7 @@ class LedgerMemoryTest extends LedgerFixture {
         for (long offset : taken) {
           ledger.redeliver(offset, due(offset), now, (consumer, at, attempts) -> receive(at));
         }
-        finishHeld();
+        finishInFlight();
       } while (taken.length > 0);
       var unused = ledger.parked().dueCount(now); // as the channel's metrics do
     }

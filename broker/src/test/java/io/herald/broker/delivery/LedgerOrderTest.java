@@ -11,6 +11,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Ordering by key. {@link KeyedChannel} checks the invariant under random operations. */
@@ -155,7 +156,7 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
-  void aBlockedMessageHoldsItsKeyAcrossARestartUntilItIsRetriedOrSkipped() {
+  void aKeyStaysBlockedAcrossARestartUntilItsMessageIsRetriedOrSkipped() {
     open(BLOCK, offset -> 1, 10);
     offer(3);
     ledger.requeue(1, 0, 0, 1, "bad", NOW);
@@ -237,8 +238,9 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
+  @Tag("long")
   void relearningManyDistinctKeysUsesBoundedMemory() {
-    int count = 3 * KeyOrder.PASSED_MAX;
+    int count = 3 * KeyOrder.RELEASED_KEYS_MAX;
     open(SKIP, offset -> 1, 10);
     offer(count);
     proceed();
@@ -248,14 +250,14 @@ class LedgerOrderTest extends LedgerFixture {
       proceed();
       LongStream.of(ledger.view().inFlight(1000)).forEach(offset -> ledger.finish(1, offset));
       delivered.clear();
-      if (ledger.finishCount() > 2L * KeyOrder.PASSED_MAX) {
+      if (ledger.finishCount() > 2L * KeyOrder.RELEASED_KEYS_MAX) {
         assertThat(ledger.order().heapBytes()).isLessThan(12 << 20);
       }
     }
   }
 
   @Test
-  void aDeferredMessageHoldsItsKeyAndCanBeCancelledWhileItWaits() {
+  void aDeferredMessageBlocksItsKeyAndCanBeCancelledWhileItWaits() {
     open(SKIP, offset -> offset == 3 ? 2 : 1, 10);
     var deferrals = new Deferrals(new long[] {0, 1}, new long[] {NOW + 500, NOW + 900});
     ledger.offer(0, 4, deferrals, NOW, NOW, sink);
@@ -298,6 +300,7 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
+  @Tag("long")
   void aMillionWaitingMessagesOfOneKeyFitTheBudgetAndDoNotStopOthers() {
     open(SKIP, offset -> offset % 2 == 0 ? 1 : KeyOrder.NO_KEY, 10_000);
     while (ledger.readOffset() < 2_000_000) {

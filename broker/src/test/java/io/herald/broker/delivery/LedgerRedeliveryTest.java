@@ -3,8 +3,8 @@ package io.herald.broker.delivery;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import org.junit.jupiter.api.Test;
 

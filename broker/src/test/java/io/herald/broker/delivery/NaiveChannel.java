@@ -61,10 +61,10 @@ final class NaiveChannel {
     final long id;
     final long msgTimeout;
     final int sampleRate;
-    final List<Long> got = new ArrayList<>(); // including messages that it no longer holds
+    final List<Long> got = new ArrayList<>(); // including messages that are no longer in flight
     int readyCount;
     int inFlight;
-    boolean held;
+    boolean isOutputFull;
 
     Consumer(long id, long msgTimeout, int sampleRate) {
       this.id = id;
@@ -219,7 +219,7 @@ final class NaiveChannel {
   int capacity() {
     int spare = 0;
     for (Consumer consumer : consumers.values()) {
-      spare += consumer.held ? 0 : Math.max(0, consumer.readyCount - consumer.inFlight);
+      spare += consumer.isOutputFull ? 0 : Math.max(0, consumer.readyCount - consumer.inFlight);
     }
     int free = spare - count(Where.FETCHING);
     return paused ? 0 : Math.max(0, free);
@@ -257,7 +257,7 @@ final class NaiveChannel {
   /** Checks that this consumer may get this message now, as this attempt. */
   void deliver(long consumerId, long offset, int attempts) {
     Consumer consumer = consumers.get(consumerId);
-    if (paused || consumer.held || consumer.inFlight >= consumer.readyCount) {
+    if (paused || consumer.isOutputFull || consumer.inFlight >= consumer.readyCount) {
       throw new AssertionError(offset + " delivered to consumer " + consumerId + " without room");
     }
     if (isTooOld(offset) || remembered.cancelled.contains(offset)) {
@@ -338,13 +338,13 @@ final class NaiveChannel {
         .count();
   }
 
-  boolean holds(long consumer, long offset) {
+  boolean isInFlight(long consumer, long offset) {
     Message message = unfinished.get(offset);
     return message != null && message.where == Where.IN_FLIGHT && message.consumer == consumer;
   }
 
   boolean finish(long consumer, long offset) {
-    if (!holds(consumer, offset)) {
+    if (!isInFlight(consumer, offset)) {
       return false;
     }
     move(unfinished.get(offset), null);
@@ -353,7 +353,7 @@ final class NaiveChannel {
 
   /** A REQ for a failed delivery. */
   boolean requeue(long consumer, long offset, long delay, int attemptsMaxNow) {
-    if (!holds(consumer, offset)) {
+    if (!isInFlight(consumer, offset)) {
       return false;
     }
     Message message = unfinished.get(offset);
@@ -377,7 +377,7 @@ final class NaiveChannel {
   }
 
   boolean touch(long consumer, long offset) {
-    if (!holds(consumer, offset)) {
+    if (!isInFlight(consumer, offset)) {
       return false;
     }
     Message message = unfinished.get(offset);
@@ -555,7 +555,7 @@ final class NaiveChannel {
   }
 
   int removeConsumer(long consumer, boolean hasLeft) {
-    int held = consumers.get(consumer).inFlight;
+    int inFlight = consumers.get(consumer).inFlight;
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.consumer == consumer) {
         message.failures += hasLeft ? 1 : 0;
@@ -563,7 +563,7 @@ final class NaiveChannel {
       }
     }
     consumers.remove(consumer);
-    return held;
+    return inFlight;
   }
 
   void empty(long upTo) {

@@ -20,6 +20,7 @@ import java.util.function.Consumer;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -244,6 +245,7 @@ class NsqdComparisonTest {
   }
 
   @Test
+  @Tag("long")
   void randomWorkloadsNeverWaitForSpareReadyCountAndAreNoSlowerThanWithNsqd() {
     System.out.println("-Dherald.model.seed=" + seed);
     Map<String, List<Ratios>> byTrait = new TreeMap<>();

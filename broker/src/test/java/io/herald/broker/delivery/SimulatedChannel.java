@@ -256,13 +256,13 @@ final class SimulatedChannel extends ConsumerSimulation {
     }
 
     private void settle(ChannelLedger ledger, long offset, Response response) {
-      boolean isHeld =
+      boolean wasInFlight =
           switch (response) {
             case FIN -> ledger.finish(id, offset);
             case REQ -> ledger.requeue(id, offset, 0, now);
             case TOUCH -> ledger.touch(id, offset, now);
           };
-      if (!isHeld) {
+      if (!wasInFlight) {
         ledger.respondedLate(id);
       } else if (response == Response.FIN) {
         worker.finished++;

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -91,6 +92,7 @@ class SlowConsumerTest {
     "8,8,100,1,ELSEWHERE",
     "4,48,2,1,ZONE"
   })
+  @Tag("long")
   void aSlowOrHungConsumerCostsAnOrderedChannelLittleThroughputAndNoMessage(
       int partitions, int keys, int ready, int handlers, Proximity proximity) {
     long alone = 0;

@@ -2,7 +2,6 @@ package io.herald.broker.inspect;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.broker.inspect.PeekChannel.PeekState;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.protocol.name.ChannelName;
 import java.util.Map;

@@ -62,7 +62,7 @@ class SnapshotScheduleTest {
   /** Starts a keeper, writes events up to {@code last}, and expects these snapshots to remain. */
   private static void write(
       String id, SnapshotSchedule<CursorEvent, CursorState> schedule, int last, long... expected) {
-    TestProbe<EventKeeper.Reply<CursorState>> owner = KIT.createTestProbe();
+    TestProbe<EventKeeper.Reply<CursorState>> parent = KIT.createTestProbe();
     ActorRef<EventKeeper.Command<CursorEvent>> keeper =
         KIT.spawn(
             EventKeeper.durable(
@@ -71,11 +71,11 @@ class SnapshotScheduleTest {
                 CursorState.startingAt(0),
                 CursorState::apply,
                 schedule,
-                owner.ref()::tell));
-    var recovered = (EventKeeper.Recovered<CursorState>) owner.receiveMessage(TIMEOUT);
+                parent.ref()::tell));
+    var recovered = (EventKeeper.Recovered<CursorState>) parent.receiveMessage(TIMEOUT);
     for (long n = recovered.state().ackFloor() + 1; n <= last; n++) {
       keeper.tell(new EventKeeper.Persist<>(List.of(new CursorEmptied(n))));
-      owner.expectMessage(TIMEOUT, new EventKeeper.Persisted<>(CursorState.startingAt(n)));
+      parent.expectMessage(TIMEOUT, new EventKeeper.Persisted<>(CursorState.startingAt(n)));
     }
     Await.until(
         "only these snapshots remain",

@@ -3,9 +3,8 @@ package io.herald.broker.limit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
-import io.herald.broker.limit.LoudestPublishers.Loud;
+import io.herald.broker.limit.BusiestPublishers.PublisherRate;
 import io.herald.broker.limit.TopicTraffic.Counts;
-import io.herald.broker.limit.TopicTraffic.Waiting;
 import io.herald.broker.limit.Verdict.Kind;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.TopicSettings;
@@ -20,6 +19,7 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -44,7 +44,7 @@ class PublishTrafficTest {
     System.out.println("PublishTrafficTest: -Dherald.model.seed=" + SEED);
   }
 
-  /** A TCP client that publishes at an interval (0 = flat out), and is held like a real one. */
+  /** A TCP client that publishes at an interval (0 = flat out), and is delayed like a real one. */
   private final class Client {
     final TopicTraffic topic;
     final String name;
@@ -223,6 +223,7 @@ class PublishTrafficTest {
   }
 
   @Test
+  @Tag("long")
   void manyWaitingPublishersUseTheWholeLimit() {
     TopicTraffic topic = limit(node, "publish-rate=5000");
     IntStream.range(0, 100).forEach(n -> new Client(topic, "client-" + n, 1 + n % 20, 0));
@@ -269,6 +270,7 @@ class PublishTrafficTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 50, 5000})
+  @Tag("long")
   void manyNamesDoNotMultiplyATopicsLimit(int batch) {
     TopicTraffic topic = limit(node, "publish-rate=100");
     IntStream.range(0, 200).forEach(n -> new Client(topic, "client-" + n, batch, 0));
@@ -330,6 +332,7 @@ class PublishTrafficTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 100, 5000})
+  @Tag("long")
   void cyclingThroughNamesGetsOneLimitAndSparesEstablishedPublishers(int batch) {
     TopicTraffic topic = limit(node, "publish-rate=100", "publish-limit-by=publisher");
     Client quiet = new Client(topic, "quiet", 10, 5_000);
@@ -410,7 +413,7 @@ class PublishTrafficTest {
   }
 
   @Test
-  void theLoudestPublisherIsFoundAmongThousandsWithoutALimit() {
+  void theBusiestPublisherIsFoundAmongThousandsWithoutALimit() {
     TopicTraffic topic = limit(node);
     run(
         25,
@@ -418,12 +421,12 @@ class PublishTrafficTest {
           topic.published("quiet-" + random.nextInt(5000), "h:1", Headers.NONE, 5, 500);
           topic.published("flood", "h:2", Headers.NONE, 1, 100);
         });
-    assertThat(topic.loudest())
-        .hasSize(LoudestPublishers.SIZE_MAX)
-        .startsWith(new Loud("flood", "h:2", 1000, 100_000, false));
+    assertThat(topic.busiest())
+        .hasSize(BusiestPublishers.SIZE_MAX)
+        .startsWith(new PublisherRate("flood", "h:2", 1000, 100_000, false));
     assertThat(node.withCounts()).isEmpty();
     now += 20_000;
-    assertThat(topic.loudest()).isEmpty();
+    assertThat(topic.busiest()).isEmpty();
     assertThat(budget.bytes()).isZero();
   }
 }

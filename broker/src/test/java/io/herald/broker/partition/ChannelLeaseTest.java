@@ -23,7 +23,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests a channel whose partition may now be owned by another node. */
+/** Tests a channel whose partition may now be led by another node. */
 class ChannelLeaseTest {
   private static final ChannelName CHANNEL = new ChannelName("c");
   private static final long LONG = 60_000;
@@ -33,7 +33,7 @@ class ChannelLeaseTest {
   private final RevocableEpoch leaderEpoch = new RevocableEpoch(7);
 
   private PartitionWorld world(String... flags) {
-    return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ownedBy(leaderEpoch);
+    return PartitionWorld.embedded(directory, "leased", Limits.WIDE, flags).ledIn(leaderEpoch);
   }
 
   /**
@@ -48,8 +48,7 @@ class ChannelLeaseTest {
 
   private static void expectRejection(PartitionReply reply) {
     assertThat(reply).isInstanceOf(PartitionReply.Rejected.class);
-    assertThat(((PartitionReply.Rejected) reply).reason())
-        .hasMessageContaining("may no longer own");
+    assertThat(((PartitionReply.Rejected) reply).reason()).hasMessageContaining("may no longer");
   }
 
   @Test

@@ -42,6 +42,7 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -70,6 +71,7 @@ class CompactionTest {
    */
   @ParameterizedTest
   @MethodSource("stores")
+  @Tag("long")
   void publishingContinuesDespiteAnUnfinishedMessage(String flags) {
     try (var world = PartitionWorld.embedded(directory, "t", LIMITS, flags.split(" "))) {
       world.start(false, "c");
@@ -144,6 +146,7 @@ class CompactionTest {
 
   /** The space can be freed, so no publish is rejected. */
   @Test
+  @Tag("long")
   void publishesToAFullPartitionWaitWhileItFreesSpace() {
     try (var world = PartitionWorld.embedded(directory, "t", LIMITS)) {
       world.start(false, "c");
@@ -244,7 +247,7 @@ class CompactionTest {
   }
 
   private static void store(PartitionWorld world, ManifestEvent event) {
-    TestProbe<EventKeeper.Reply<ManifestState>> owner = world.kit.createTestProbe();
+    TestProbe<EventKeeper.Reply<ManifestState>> parent = world.kit.createTestProbe();
     ActorRef<EventKeeper.Command<ManifestEvent>> keeper =
         world.kit.spawn(
             EventKeeper.durable(
@@ -252,9 +255,9 @@ class CompactionTest {
                 world.shared.plugins(),
                 ManifestState.EMPTY,
                 ManifestState::apply,
-                owner.ref()::tell));
+                parent.ref()::tell));
     keeper.tell(new EventKeeper.Persist<>(List.of(event)));
-    assertThat(owner.receiveSeveralMessages(2, TIMEOUT).get(1))
+    assertThat(parent.receiveSeveralMessages(2, TIMEOUT).get(1))
         .isInstanceOf(EventKeeper.Persisted.class);
     world.kit.stop(keeper, TIMEOUT);
   }

@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -110,6 +111,7 @@ class DeadLetterPublisherTest {
 
   /** Takes the 15 s for which rejections must persist. */
   @Test
+  @Tag("long")
   void aMessageIsRedeliveredAndItsRequestFailsIfTheDeadLetterKeepsBeingRejected() {
     try (PartitionWorld world =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
@@ -161,11 +163,11 @@ class DeadLetterPublisherTest {
   }
 
   private static WeakReference<FailMessages> report(
-      TestConsumer holder, List<Long> ids, long delay, TestProbe<PartitionReply> caller) {
+      TestConsumer client, List<Long> ids, long delay, TestProbe<PartitionReply> caller) {
     FailMessages request =
         new FailMessages(
             new ChannelName("c"), ids, FailMessages.TCP_CONSUMER, 0, delay, "no", false);
-    holder.channel().tell(new ChannelProtocol.Ask(request, new ReplyTarget(0, caller.ref())));
+    client.channel().tell(new ChannelProtocol.Ask(request, new ReplyTarget(0, caller.ref())));
     return new WeakReference<>(request);
   }
 

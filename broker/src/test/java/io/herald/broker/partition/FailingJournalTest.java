@@ -235,7 +235,7 @@ class FailingJournalTest {
   void nothingIsWrittenToASegmentThatAFailedWriteMayStillClose() {
     PartitionWorld world =
         world(new Limits(1, 1 << 20, Duration.ofDays(1), 0), "--store=cassandra")
-            .ownedBy(new RevocableEpoch(7));
+            .ledIn(new RevocableEpoch(7));
     world.start(false, "c");
     String manifest = world.id.manifestPersistenceId();
     List<List<Object>> failed = new CopyOnWriteArrayList<>();
@@ -267,7 +267,7 @@ class FailingJournalTest {
 
   @Test
   void theFirstSegmentIsOpenedOnceHoweverOftenTheStoreFails() {
-    PartitionWorld world = world(Limits.WIDE, "--store=cassandra").ownedBy(new RevocableEpoch(7));
+    PartitionWorld world = world(Limits.WIDE, "--store=cassandra").ledIn(new RevocableEpoch(7));
     AtomicInteger writes = new AtomicInteger();
     journal.withPolicy(
         (id, operation) ->
@@ -480,111 +480,111 @@ class FailingJournalTest {
 
   @Test
   void aKeeperReportsWhichWritesSucceeded() {
-    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    TestProbe<EventKeeper.Reply<TopicState>> parent = kit.createTestProbe();
     TopicState created = TopicState.NONE.apply(new TopicCreated(7, TopicSpec.of(1)));
-    ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(owner);
-    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
+    ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(parent);
+    parent.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
     keeper.tell(new Persist<>(List.of(new TopicCreated(7, TopicSpec.of(1)))));
-    owner.expectMessage(TIMEOUT, new Persisted<>(created));
+    parent.expectMessage(TIMEOUT, new Persisted<>(created));
     journal.failNextPersisted("keeper");
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    owner.expectMessage(TIMEOUT, new PersistFailed<>());
-    owner.expectMessage(TIMEOUT, new Recovered<>(created));
+    parent.expectMessage(TIMEOUT, new PersistFailed<>());
+    parent.expectMessage(TIMEOUT, new Recovered<>(created));
     keeper.tell(new EventKeeper.Stop<>());
-    owner.expectTerminated(keeper, TIMEOUT);
-    keeper(owner);
-    owner.expectMessage(TIMEOUT, new Recovered<>(created));
+    parent.expectTerminated(keeper, TIMEOUT);
+    keeper(parent);
+    parent.expectMessage(TIMEOUT, new Recovered<>(created));
   }
 
   /** The journal's replies to the failed attempt must not hold up the write. */
   @Test
   void aWriteFollowsARecoveryThatFailedHalfway() {
-    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    TestProbe<EventKeeper.Reply<TopicState>> parent = kit.createTestProbe();
     journal.persistForRecovery("keeper", List.of(new TopicCreated(7, TopicSpec.of(1))));
     journal.persistForRecovery("keeper", Collections.nCopies(20, new TopicPaused(false)));
     AtomicBoolean hasFailed = new AtomicBoolean();
     ActorRef<EventKeeper.Command<TopicEvent>> keeper =
         keeper(
-            owner,
+            parent,
             (state, event) -> {
               if (!hasFailed.getAndSet(true)) {
                 throw new IllegalStateException("the first replay fails");
               }
               return state.apply(event);
             });
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(EventKeeper.Unreadable.class);
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(EventKeeper.Unreadable.class);
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Persisted.class);
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(Persisted.class);
   }
 
   @Test
   void aWriteFollowsOneThatTheJournalRejected() {
-    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    TestProbe<EventKeeper.Reply<TopicState>> parent = kit.createTestProbe();
     TopicCreated event = new TopicCreated(7, TopicSpec.of(1));
-    ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(owner);
-    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
+    ActorRef<EventKeeper.Command<TopicEvent>> keeper = keeper(parent);
+    parent.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
     journal.rejectNextPersisted("keeper");
     keeper.tell(new Persist<>(List.of(event)));
-    owner.expectMessage(TIMEOUT, new PersistFailed<>());
+    parent.expectMessage(TIMEOUT, new PersistFailed<>());
     keeper.tell(new Persist<>(List.of(event)));
-    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
-    owner.expectMessage(TIMEOUT, new Persisted<>(TopicState.NONE.apply(event)));
+    parent.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
+    parent.expectMessage(TIMEOUT, new Persisted<>(TopicState.NONE.apply(event)));
   }
 
-  /** An owner that is slow to react sends its next write just as the replay ends. */
+  /** A parent that is slow to react sends its next write just as the replay ends. */
   @Test
   void aLateWriteThatFailsTooIsFollowedByTheNext() {
-    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    TestProbe<EventKeeper.Reply<TopicState>> parent = kit.createTestProbe();
     journal.persistForRecovery("keeper", List.of(new TopicCreated(7, TopicSpec.of(1))));
     Persist<TopicEvent> write = new Persist<>(Collections.nCopies(8, new TopicPaused(true)));
     var keeper = new CompletableFuture<ActorRef<EventKeeper.Command<TopicEvent>>>();
     AtomicInteger replays = new AtomicInteger();
     keeper.complete(
         keeper(
-            owner,
+            parent,
             (state, event) -> {
               if (event instanceof TopicCreated && replays.incrementAndGet() == 2) {
                 keeper.join().tell(write);
               }
               return state.apply(event);
             }));
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
     journal.failNextNPersisted("keeper", 2);
     keeper.join().tell(write);
-    owner.expectMessage(TIMEOUT, new PersistFailed<>());
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
-    owner.expectMessage(TIMEOUT, new PersistFailed<>());
+    parent.expectMessage(TIMEOUT, new PersistFailed<>());
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    parent.expectMessage(TIMEOUT, new PersistFailed<>());
     keeper.join().tell(write);
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
-    assertThat(owner.receiveMessage(TIMEOUT)).isInstanceOf(Persisted.class);
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(Recovered.class);
+    assertThat(parent.receiveMessage(TIMEOUT)).isInstanceOf(Persisted.class);
   }
 
   private ActorRef<EventKeeper.Command<TopicEvent>> keeper(
-      TestProbe<EventKeeper.Reply<TopicState>> owner) {
-    return keeper(owner, TopicState::apply);
+      TestProbe<EventKeeper.Reply<TopicState>> parent) {
+    return keeper(parent, TopicState::apply);
   }
 
   private ActorRef<EventKeeper.Command<TopicEvent>> keeper(
-      TestProbe<EventKeeper.Reply<TopicState>> owner,
+      TestProbe<EventKeeper.Reply<TopicState>> parent,
       BiFunction<TopicState, TopicEvent, TopicState> apply) {
     return kit.spawn(
         EventKeeper.durable(
-            "keeper", PersistencePlugins.DEFAULTS, TopicState.NONE, apply, owner.ref()::tell));
+            "keeper", PersistencePlugins.DEFAULTS, TopicState.NONE, apply, parent.ref()::tell));
   }
 
   @Test
   void anEphemeralKeeperRepliesTheSameWayButStoresNothing() {
-    TestProbe<EventKeeper.Reply<TopicState>> owner = kit.createTestProbe();
+    TestProbe<EventKeeper.Reply<TopicState>> parent = kit.createTestProbe();
     TopicState created = TopicState.NONE.apply(new TopicCreated(7, TopicSpec.of(1)));
     ActorRef<EventKeeper.Command<TopicEvent>> keeper =
-        kit.spawn(EventKeeper.ephemeral(TopicState.NONE, TopicState::apply, owner.ref()::tell));
-    owner.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
+        kit.spawn(EventKeeper.ephemeral(TopicState.NONE, TopicState::apply, parent.ref()::tell));
+    parent.expectMessage(TIMEOUT, new Recovered<>(TopicState.NONE));
     keeper.tell(new Persist<>(List.of(new TopicCreated(7, TopicSpec.of(1)))));
-    owner.expectMessage(TIMEOUT, new Persisted<>(created));
+    parent.expectMessage(TIMEOUT, new Persisted<>(created));
     keeper.tell(new Persist<>(List.of(new TopicPaused(true))));
-    owner.expectMessage(TIMEOUT, new Persisted<>(created.apply(new TopicPaused(true))));
+    parent.expectMessage(TIMEOUT, new Persisted<>(created.apply(new TopicPaused(true))));
     keeper.tell(new EventKeeper.Stop<>());
-    owner.expectTerminated(keeper, TIMEOUT);
+    parent.expectTerminated(keeper, TIMEOUT);
   }
 }

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Stored data passes through real serialization. {@code -Dherald.model.seed=N} replays a run.
  */
 class IdempotentPublishModelTest {
-  private static final int RUNS = Volume.of(6, 20);
+  private static final int RUNS = Volume.of(2, 6, 20);
   private static final int STEPS_PER_RUN = 50_000;
 
   private final TestInbox<AppendReply> publisher = TestInbox.create();
@@ -64,8 +64,10 @@ class IdempotentPublishModelTest {
       random = new SplittableRandom(seed + run);
       run(manyKeys);
     }
-    assertThat(repeats).as("seed %d", seed).isGreaterThan(1000);
-    assertThat(firsts).as("seed %d", seed).isGreaterThan(1000);
+    if (!Volume.isReduced()) {
+      assertThat(repeats).as("seed %d", seed).isGreaterThan(1000);
+      assertThat(firsts).as("seed %d", seed).isGreaterThan(1000);
+    }
   }
 
   private void run(boolean manyKeys) {

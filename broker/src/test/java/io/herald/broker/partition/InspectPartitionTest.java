@@ -14,7 +14,7 @@ import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek.Entry;
-import io.herald.broker.inspect.PeekChannel.PeekState;
+import io.herald.broker.inspect.PeekState;
 import io.herald.broker.inspect.StoredMessage;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;

@@ -14,7 +14,7 @@ import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
-import io.herald.broker.inspect.PeekChannel.PeekState;
+import io.herald.broker.inspect.PeekState;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.PartitionWorld.Limits;
@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -185,6 +186,7 @@ class ParkedMessagesTest {
 
   /** More is published than the limit allows, and each span has a few parked messages. */
   @Test
+  @Tag("long")
   void compactionKeepsThemWithoutTheMessagesBetweenThem() {
     start("t", new Limits(1 << 20, 1, Duration.ofDays(1), 2_000_000));
     List<String> ordinary = Collections.nCopies(4000, "y".repeat(10));

@@ -10,6 +10,7 @@ import io.herald.broker.api.ConnectionMessage.ReadySet;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.PeekChannel;
+import io.herald.broker.inspect.PeekState;
 import io.herald.broker.inspect.SearchMessages;
 import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.partition.PartitionWorld.Limits;
@@ -33,12 +34,14 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** While some segments of a partition cannot be read, a channel continues with the others. */
+@Tag("long")
 class PartialOutageTest {
   private static final long LONG = 600_000;
   private static final int FILLERS = 4;
@@ -191,7 +194,7 @@ class PartialOutageTest {
     evict();
     world.publish("local");
     begin(Fault.DOWN);
-    var reply = world.ask(PeekChannel.all(C, PeekChannel.PeekState.READY, 10, 100, Map.of()));
+    var reply = world.ask(PeekChannel.all(C, PeekState.READY, 10, 100, Map.of()));
     var peek = (PeekChannel.ChannelPeek) ((PartitionReply.Answered) reply).answer();
     assertThat(peek.unreadable()).isNotEmpty().hasSize(FILLERS + 1 - peek.entries().size());
     assertThat(peek.entries()).isNotEmpty();

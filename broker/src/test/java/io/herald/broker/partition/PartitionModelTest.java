@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
  * seeds, because a few random runs may miss one of the cases.
  */
 class PartitionModelTest {
-  private static final int STEPS = Volume.of(100_000, 1_000_000);
+  private static final int STEPS = Volume.of(20_000, 100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 10_000;
   private static final int FRAME = MessageFrame.HEADER_BYTES + 1;
   private static final int KEYS_USED = 40;
@@ -84,7 +84,7 @@ class PartitionModelTest {
         "%,d deliveries, %,d repeated publishes, %,d dead-lettered, %,d too old, %,d segments deleted,"
             + " %,d drops%n",
         deliveries, repeats, deadLettered, expired, deleted, dropped);
-    if (replayed == null) {
+    if (replayed == null && !Volume.isReduced()) {
       assertThat(List.of(repeats, deliveries, deadLettered, expired, deleted, dropped, scans))
           .allSatisfy(count -> assertThat(count).isGreaterThan(10));
     }

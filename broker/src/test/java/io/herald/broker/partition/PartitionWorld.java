@@ -304,8 +304,8 @@ public final class PartitionWorld implements AutoCloseable {
             restoredMillis);
   }
 
-  public PartitionWorld ownedBy(LeaderEpoch owner) {
-    leaderEpoch = owner;
+  public PartitionWorld ledIn(LeaderEpoch epoch) {
+    leaderEpoch = epoch;
     return this;
   }
 

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
  * individually. A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
  */
 class RetentionModelTest {
-  private static final int STEPS = Volume.of(100_000, 1_000_000);
+  private static final int STEPS = Volume.of(20_000, 100_000, 1_000_000);
   private static final int STEPS_PER_RUN = 10_000;
   private static final int CHANNELS = 3;
 

@@ -26,6 +26,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -80,6 +81,7 @@ class SegmentPlannerTest {
 
   @ParameterizedTest
   @EnumSource(Health.class)
+  @Tag("long")
   void nothingUnfinishedIsLostAndEverythingElseCanBeFreed(Health health) {
     List<List<Shape>> logs = logs(3);
     int stride = Volume.of(Health.values().length, 1); // a build checks each log with one health

@@ -18,19 +18,19 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** In a store that allows other writers, late writes from a former owner are never read. */
+/** In a store that allows other writers, late writes from a former leader are never read. */
 class SharedStoreTest {
   @TempDir private Path directory;
 
   @Test
-  void aFormerOwnersWritesAfterTheSealAreNotRead() {
+  void aFormerLeadersWritesAfterTheSealAreNotRead() {
     try (PartitionWorld world = shared()) {
       world.start(false);
       world.publish("one");
       world.stop();
-      world.start(false); // the next owner seals the first segment and opens the second
+      world.start(false); // the next leader seals the first segment and opens the second
       world.publish("two");
-      formerOwnerWrites(world, 1, "stray");
+      formerLeaderWrites(world, 1, "stray");
       world.stop();
       world.start(false);
       world.publish("three");
@@ -43,27 +43,27 @@ class SharedStoreTest {
 
   /** Another node's damaged replica may be longer, and would reject the next events. */
   @Test
-  void withReplicationTheNextOwnerReusesTheOpenSegmentUnlessAllReplicasAreDamaged()
+  void withReplicationTheNextLeaderReusesTheOpenSegmentUnlessAllReplicasAreDamaged()
       throws Exception {
     String[] flags =
         "--store=replicated --cluster-address=127.0.0.1:4550 --cluster-seed=127.0.0.1:4550 --cluster-seed=127.0.0.1:5550 --cluster-seed=127.0.0.1:6550"
             .split(" ");
     try (var world = PartitionWorld.embedded(directory, "t", PartitionWorld.Limits.WIDE, flags)) {
-      for (int owner = 1; owner <= 3; owner++) {
-        if (owner == 3) {
+      for (int leader = 1; leader <= 3; leader++) {
+        if (leader == 3) {
           EmbeddedStore.of(world.kit.system()).accept(world.id.segmentPersistenceId(1));
         }
         world.start(false, "c");
-        world.publish("of owner " + owner);
+        world.publish("of leader " + leader);
         world.stop();
         assertThat(world.storedLogs().contains(world.id.segmentPersistenceId(2)))
-            .isEqualTo(owner == 3);
+            .isEqualTo(leader == 3);
       }
     }
   }
 
   @Test
-  void theNextOwnerContinuesTheCounters() {
+  void theNextLeaderContinuesTheCounters() {
     try (PartitionWorld world = shared()) {
       world.start(false, "c");
       world.publish("one", "three");
@@ -73,19 +73,19 @@ class SharedStoreTest {
       world.drain();
       world.stop();
     }
-    for (int owner = 1; owner <= 2; owner++) {
+    for (int leader = 1; leader <= 2; leader++) {
       try (PartitionWorld world = shared()) {
         world.start(false, "c");
         world.publish("more");
         TestConsumer consumer = world.subscribe("c", 60_000).ready(9);
-        for (int n = 0; n < 1 + owner; n++) {
+        for (int n = 0; n < 1 + leader; n++) {
           consumer.next();
         }
         TopicStats topic = world.shared.stats().topic(world.id.topic());
-        assertThat(topic.total(Count.MESSAGES)).isEqualTo(2 + owner);
-        assertThat(topic.total(Count.MESSAGE_BYTES)).isEqualTo(8 + 4 * owner);
+        assertThat(topic.total(Count.MESSAGES)).isEqualTo(2 + leader);
+        assertThat(topic.total(Count.MESSAGE_BYTES)).isEqualTo(8 + 4 * leader);
         assertThat(topic.value(Count.MESSAGES)).as("for this node's rates").isEqualTo(1);
-        assertThat(world.stats("c").total(Count.MESSAGES)).isEqualTo(2 + owner);
+        assertThat(world.stats("c").total(Count.MESSAGES)).isEqualTo(2 + leader);
         assertThat(world.stats("c").total(Count.REQUEUED)).isEqualTo(1);
         world.stop();
       }
@@ -97,8 +97,8 @@ class SharedStoreTest {
         directory, "shared", PartitionWorld.Limits.WIDE, "--store=cassandra");
   }
 
-  /** Appends to a segment as a former owner that has not yet noticed its loss of leadership. */
-  private static void formerOwnerWrites(PartitionWorld world, long segment, String body) {
+  /** Appends to a segment as a former leader that has not yet noticed its loss of leadership. */
+  private static void formerLeaderWrites(PartitionWorld world, long segment, String body) {
     TestProbe<PartitionProtocol.Command> replies = world.kit.createTestProbe();
     ActorRef<LogSegment.Write> former =
         world.kit.spawn(

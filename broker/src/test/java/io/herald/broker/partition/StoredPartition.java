@@ -62,7 +62,7 @@ final class StoredPartition {
     return Math.max(segment.nextOffset(), manifest.openSegment().baseOffset());
   }
 
-  /** The batch that holds this message, or null. */
+  /** The batch that contains this message, or null. */
   MessageBatch batchWith(long offset) {
     Map.Entry<Long, MessageBatch> before = batches.floorEntry(offset);
     return before == null || !before.getValue().contains(offset) ? null : before.getValue();

@@ -254,7 +254,7 @@ class TieringTest {
     Path lost =
         Files.createFile(any.resolveSibling((first() + MESSAGES + 10) + "-0123456789abcdef"));
     open(1);
-    world.ownedBy(new RevocableEpoch(0, world.id.incarnation() + 100)).start(false, "c");
+    world.ledIn(new RevocableEpoch(0, world.id.incarnation() + 100)).start(false, "c");
     Await.until("the sweep", () -> Files.notExists(orphan));
     assertDeliversAll();
     assertThat(lost).exists();

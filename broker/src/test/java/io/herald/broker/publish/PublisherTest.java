@@ -13,7 +13,7 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
-import io.herald.broker.limit.TopicTraffic.Waiting;
+import io.herald.broker.limit.Waiting;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;

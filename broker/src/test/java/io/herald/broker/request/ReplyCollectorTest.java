@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ReplyCollectorTest {
@@ -130,6 +131,7 @@ class ReplyCollectorTest {
   }
 
   @Test
+  @Tag("long")
   void partitionsThatTimeOutAreNamed() {
     ActorTestKit kit = ActorTestKit.create();
     try {

@@ -28,12 +28,7 @@ class AppendWindowTest {
   private final List<Long> tokens = new ArrayList<>();
   private final AppendWindow window =
       new AppendWindow(
-          new RemoteSettings(
-              Duration.ofSeconds(10),
-              Duration.ofMillis(500),
-              1000 * UNIT,
-              4,
-              Duration.ofSeconds(5)),
+          new RemoteSettings(Duration.ofMillis(500), 1000 * UNIT, 4, Duration.ofSeconds(5)),
           TestInbox.<AppendReply>create().getRef(),
           append -> {
             tokens.add(append.token());
@@ -159,12 +154,7 @@ class AppendWindowTest {
     try {
       assertThat(RemoteSettings.of(kit.system().settings().config()))
           .isEqualTo(
-              new RemoteSettings(
-                  Duration.ofSeconds(10),
-                  Duration.ofMillis(500),
-                  8 << 20,
-                  4096,
-                  Duration.ofSeconds(5)));
+              new RemoteSettings(Duration.ofMillis(500), 8 << 20, 4096, Duration.ofSeconds(5)));
     } finally {
       kit.shutdownTestKit();
     }

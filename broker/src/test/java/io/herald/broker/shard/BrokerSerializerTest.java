@@ -50,6 +50,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -82,7 +83,7 @@ class BrokerSerializerTest {
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);
     assertThat(TYPES).hasSizeGreaterThan(30);
     for (Class<?> type : TYPES) {
-      for (int n = 0; n < Volume.of(20, 200); n++) {
+      for (int n = 0; n < Volume.of(4, 20, 200); n++) {
         Object message = messages.message(type);
         String manifest = serializer.manifest(message);
         byte[] bytes = serializer.toBinary(message);
@@ -127,6 +128,7 @@ class BrokerSerializerTest {
   }
 
   @Test
+  @Tag("long")
   void truncatedInputIsRejected() throws Exception {
     long seed = seed();
     RandomMessages messages = new RandomMessages(seed, ACTORS, TYPES);

@@ -55,7 +55,7 @@ class MessageSerializabilityTest {
           "ChannelProtocol$GetNeeded",
           "ChannelProtocol$GetNextWork",
           "PartitionProtocol$KeepAlive",
-          "TopicLifecycle$Held",
+          "TopicLifecycle$Suspended",
           "TopicLifecycle$Listed",
           "TopicLifecycle$Loaded",
           "TopicLifecycle$Purged",

@@ -16,7 +16,7 @@ import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
-import io.herald.broker.inspect.PeekChannel.PeekState;
+import io.herald.broker.inspect.PeekState;
 import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.TestConsumer;
@@ -41,7 +41,7 @@ class RemoteInspectTest {
   private static PartitionReply ask(RemoteWorld world, PartitionRequest request) {
     TestProbe<PartitionReply> replyTo = world.other.createTestProbe();
     world
-        .fromOther(world.owner.partition())
+        .fromOther(world.leader.partition())
         .tell(new PartitionProtocol.Ask(request, 0, replyTo.ref()));
     return replyTo.receiveMessage(TIMEOUT);
   }
@@ -54,10 +54,10 @@ class RemoteInspectTest {
   @Test
   void inspectionResultsCrossNodes() {
     try (RemoteWorld world = RemoteWorld.start(directory)) {
-      world.owner.start(false);
-      world.owner.open("c");
-      world.owner.publish("one", "two", "three");
-      TestConsumer consumer = world.owner.subscribe("c", 60_000).ready(1);
+      world.leader.start(false);
+      world.leader.open("c");
+      world.leader.publish("one", "two", "three");
+      TestConsumer consumer = world.leader.subscribe("c", 60_000).ready(1);
       long first = consumer.next().offset();
 
       HistoryRange history = ask(world, new DescribeHistory(), HistoryRange.class);

@@ -38,6 +38,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -57,7 +58,7 @@ class RemotePartitionTest {
   @BeforeEach
   void start() {
     world = RemoteWorld.start(directory);
-    world.owner.start(false, "c");
+    world.leader.start(false, "c");
     publisher = world.other.createTestProbe();
     remote = world.remotePartition();
   }
@@ -101,11 +102,12 @@ class RemotePartitionTest {
   void aPublishOnOneNodeIsStoredOnAnother() {
     append(7, List.of("hello".getBytes(US_ASCII)));
     expectAppended(7);
-    TestConsumer local = world.owner.subscribe("c", NEVER_MILLIS).ready(1);
+    TestConsumer local = world.leader.subscribe("c", NEVER_MILLIS).ready(1);
     assertThat(local.next().body()).isEqualTo("hello");
   }
 
   @Test
+  @Tag("long")
   void pendingAppendsFailWhenTheirNodeStopsUsingTheTopic() {
     TestProbe<PartitionProtocol.Command> silent = world.other.createTestProbe();
     remote = world.remotePartition(silent.ref());
@@ -117,6 +119,7 @@ class RemotePartitionTest {
 
   /** Its publisher then re-creates the topic. */
   @Test
+  @Tag("long")
   void anAppendThatCrossesTheDeletionOfItsTopicIsReturned() {
     TestProbe<PartitionProtocol.Command> silent = world.other.createTestProbe();
     remote = world.remotePartition(silent.ref());
@@ -131,27 +134,30 @@ class RemotePartitionTest {
    * A move therefore causes no error for the publisher, whose connection finds the new location.
    */
   @Test
+  @Tag("long")
   void anAppendToAStoppedPartitionIsReturned() {
-    world.owner.kit.spawn(UndeliveredResponder.create());
-    TestProbe<PartitionProtocol.Command> stopped = world.owner.kit.createTestProbe();
+    world.leader.kit.spawn(UndeliveredResponder.create());
+    TestProbe<PartitionProtocol.Command> stopped = world.leader.kit.createTestProbe();
     remote = world.remotePartition(world.fromOther(stopped.ref()));
     stopped.stop();
-    world.owner.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
+    world.leader.kit.createTestProbe().expectTerminated(stopped.ref(), TIMEOUT);
     append(7, List.of(new byte[1]));
     publisher.expectMessage(TIMEOUT, new TopicGone(7));
   }
 
   @Test
+  @Tag("long")
   void aSubscriptionToAStoppedPartitionIsRetriedInsteadOfRejected() {
-    world.owner.kit.spawn(UndeliveredResponder.create());
+    world.leader.kit.spawn(UndeliveredResponder.create());
     TestProbe<ConnectionMessage> connection = world.other.createTestProbe();
     Subscriber subscriber = consumer().consumer().at(connection.ref());
-    world.owner.stop();
+    world.leader.stop();
     remote.tell(new PartitionProtocol.Subscribe(new ChannelName("c"), 0, subscriber));
     connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
   }
 
   @Test
+  @Tag("long")
   void fiveMebibytesFitIntoOneAppend() {
     byte[] large = new byte[5 << 20];
     Arrays.fill(large, (byte) 'x');
@@ -162,6 +168,7 @@ class RemotePartitionTest {
 
   /** Together, the large ones would exceed the frame size of the transport. */
   @Test
+  @Tag("long")
   void appendsOfAnySizeAreBatchedInOrder() {
     int[] sizes = {1, 1, 4 << 20, 3 << 20, 1, 200_000, 200_000, 1};
     for (int token = 0; token < 300; token++) {
@@ -174,6 +181,7 @@ class RemotePartitionTest {
   }
 
   @Test
+  @Tag("long")
   void manySmallMessagesFitIntoOneAppendDespiteFrameOverhead() {
     append(1, Collections.nCopies(1 << 20, new byte[] {'x'})); // 5 MiB as an MPUB
     expectAppended(1);
@@ -194,9 +202,9 @@ class RemotePartitionTest {
     }
     Await.until(
         "everything is finished",
-        () -> world.owner.stats("c").value(IN_FLIGHT) + world.owner.stats("c").value(DEPTH),
+        () -> world.leader.stats("c").value(IN_FLIGHT) + world.leader.stats("c").value(DEPTH),
         left -> left == 0);
-    ClientStats client = world.owner.stats("c").clients().iterator().next();
+    ClientStats client = world.leader.stats("c").clients().iterator().next();
     assertThat(client.remoteAddress()).isEqualTo("test:1");
     Await.until("the client has its count", () -> client.value(FINISHED), count -> count == 10_000);
     assertThat(client.value(MESSAGES)).isEqualTo(10_000);
@@ -204,6 +212,7 @@ class RemotePartitionTest {
   }
 
   @Test
+  @Tag("long")
   void messagesInFlightOnADisconnectedNodeAreRedelivered() {
     publish(0, 20);
     TestConsumer lost = consumer().ready(20);
@@ -211,7 +220,7 @@ class RemotePartitionTest {
       lost.next();
     }
     world.cutOffOther();
-    TestConsumer local = world.owner.subscribe("c", NEVER_MILLIS).ready(20);
+    TestConsumer local = world.leader.subscribe("c", NEVER_MILLIS).ready(20);
     List<String> bodies = new ArrayList<>();
     for (int n = 0; n < 20; n++) {
       Received again = local.next();
@@ -222,26 +231,30 @@ class RemotePartitionTest {
         .containsExactlyInAnyOrderElementsOf(
             IntStream.range(0, 20).mapToObj(n -> "m" + n).toList());
     Await.until(
-        "one consumer is left", () -> world.owner.stats("c").clients().size(), count -> count == 1);
+        "one consumer is left",
+        () -> world.leader.stats("c").clients().size(),
+        count -> count == 1);
   }
 
   @Test
+  @Tag("long")
   void remoteAndLocalConsumersGetEqualShares() {
     TestConsumer far = consumer().ready(10);
-    TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS).ready(10);
+    TestConsumer near = world.leader.subscribe("c", NEVER_MILLIS).ready(10);
     Await.until(
         "all consumers are ready",
         () ->
-            world.owner.stats("c").clients().stream()
+            world.leader.stats("c").clients().stream()
                 .allMatch(client -> client.value(READY) == 10));
     publish(0, 2);
     assertThat(near.next().offset()).isNotEqualTo(far.next().offset());
   }
 
   @Test
+  @Tag("long")
   void clientsAreNotifiedWhenThePartitionIsDropped() {
     TestConsumer consumer = consumer();
-    world.cutOffOwner();
+    world.cutOffLeader();
     append(77, List.of("x".getBytes(US_ASCII)));
     remote.tell(RemotePartition.End.LOST);
     assertThat(publisher.expectMessageClass(Unconfirmed.class, TIMEOUT).token()).isEqualTo(77);
@@ -251,6 +264,7 @@ class RemotePartitionTest {
   }
 
   @Test
+  @Tag("long")
   void aLostSettlementIsDetectedAndTheConsumerResubscribes() {
     publish(0, 3);
     TestConsumer consumer = consumer().ready(3);
@@ -259,7 +273,7 @@ class RemotePartitionTest {
     }
     // simulates a lost message: the channel receives one more than this node sent
     TestConsumer near =
-        world.owner.subscribe("c", NEVER_MILLIS); // has a direct reference to the channel
+        world.leader.subscribe("c", NEVER_MILLIS); // has a direct reference to the channel
     near.channel().tell(new ChannelProtocol.Settle(consumer.consumer().id(), new Settlement(), 0));
     consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     TestConsumer again = consumer().ready(3);
@@ -267,10 +281,11 @@ class RemotePartitionTest {
   }
 
   @Test
+  @Tag("long")
   void aMovingChannelPersistsItsStateAndNotifiesItsConsumers() {
     publish(0, 10);
     TestConsumer far = consumer().ready(10);
-    TestConsumer near = world.owner.subscribe("c", NEVER_MILLIS);
+    TestConsumer near = world.leader.subscribe("c", NEVER_MILLIS);
     List<Received> held = new ArrayList<>();
     for (int n = 0; n < 10; n++) {
       held.add(far.next());
@@ -278,16 +293,16 @@ class RemotePartitionTest {
     held.subList(0, 6).forEach(far::finish);
     Await.until(
         "four messages are in flight",
-        () -> world.owner.stats("c").value(IN_FLIGHT),
+        () -> world.leader.stats("c").value(IN_FLIGHT),
         count -> count == 4);
-    TestProbe<Done> moved = world.owner.kit.createTestProbe();
+    TestProbe<Done> moved = world.leader.kit.createTestProbe();
     near.channel().tell(new ChannelProtocol.Move(moved.ref()));
     moved.expectMessage(TIMEOUT, Done.getInstance());
     far.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
     near.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
-    world.owner.stop();
+    world.leader.stop();
     near.connection.expectNoMessage();
-    world.owner.start(false, "c");
+    world.leader.start(false, "c");
     remote = world.remotePartition();
     TestConsumer next = consumer().ready(10);
     List<String> again = next.consume(4);
@@ -296,9 +311,10 @@ class RemotePartitionTest {
   }
 
   @Test
+  @Tag("long")
   void aDeletedChannelDisconnectsConsumersOnOtherNodes() {
     TestConsumer consumer = consumer();
-    world.owner.apply(new DeleteChannel(new ChannelName("c")));
+    world.leader.apply(new DeleteChannel(new ChannelName("c")));
     consumer.connection.expectMessage(TIMEOUT, Disconnect.INSTANCE);
   }
 }

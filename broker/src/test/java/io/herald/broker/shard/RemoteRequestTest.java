@@ -43,8 +43,8 @@ class RemoteRequestTest {
   @BeforeEach
   void start() {
     world = RemoteWorld.start(directory);
-    world.owner.start(false);
-    world.owner.open("c");
+    world.leader.start(false);
+    world.leader.open("c");
   }
 
   @AfterEach
@@ -58,8 +58,8 @@ class RemoteRequestTest {
     ActorRef<PartitionReply> collector =
         world.other.spawn(ReplyCollector.create(request.isChange(), TIMEOUT, replyTo.ref()));
     collector.tell(new PartitionReply.Expected(List.of(0), false));
-    TopicState topic = world.owner.store(request);
-    var partition = world.fromOther(world.owner.partition());
+    TopicState topic = world.leader.store(request);
+    var partition = world.fromOther(world.leader.partition());
     partition.tell(new PartitionProtocol.Converge(topic));
     partition.tell(new PartitionProtocol.Ask(request.inPartitions(), topic.revision(), collector));
     return replyTo.receiveMessage(TIMEOUT);
@@ -67,7 +67,7 @@ class RemoteRequestTest {
 
   @Test
   void requestsAndRepliesCrossNodes() {
-    world.owner.publish("one", "two", "three");
+    world.leader.publish("one", "two", "three");
     Position first =
         ask(new FindPosition(SeekTarget.BEGINNING, ALL)).getValue().as(Position.class).get(0);
     assertThat(first.end()).isEqualTo(first.first() + 3);
@@ -79,7 +79,7 @@ class RemoteRequestTest {
                 .get(0))
         .isEqualTo(new SeekResult(first.first(), first.end() - 1, first.end(), 0, 2, 0));
     assertThat(ask(new PauseChannel(C, true)).getValue().as(Applied.class)).containsOnlyKeys(0);
-    assertThat(world.owner.stats("c").paused()).isTrue();
+    assertThat(world.leader.stats("c").paused()).isTrue();
   }
 
   @Test

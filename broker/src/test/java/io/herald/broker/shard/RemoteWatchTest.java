@@ -20,9 +20,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two nodes in this JVM, connected by Artery. */
+@Tag("long")
 class RemoteWatchTest {
   private final ActorTestKit here = node();
   private final ActorTestKit there = node();

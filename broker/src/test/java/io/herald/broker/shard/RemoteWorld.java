@@ -42,15 +42,15 @@ final class RemoteWorld implements AutoCloseable {
   private static final Duration WATCH_TIMEOUT = Duration.ofSeconds(1);
 
   /** The node with the partition. */
-  final PartitionWorld owner;
+  final PartitionWorld leader;
 
   /** The other node. */
   final ActorTestKit other;
 
   volatile boolean isTopicDeleted;
 
-  private RemoteWorld(PartitionWorld owner, ActorTestKit other) {
-    this.owner = owner;
+  private RemoteWorld(PartitionWorld leader, ActorTestKit other) {
+    this.leader = leader;
     this.other = other;
   }
 
@@ -61,18 +61,18 @@ final class RemoteWorld implements AutoCloseable {
             .withValue(
                 "akka.remote.artery.advanced.maximum-frame-size",
                 ConfigValueFactory.fromAnyRef(frameBytesMax));
-    PartitionWorld owner =
+    PartitionWorld leader =
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE, node, flags);
     ActorTestKit other =
         ActorTestKit.create("partition", node.withFallback(ConfigFactory.load()).resolve());
-    RemoteWatch.start(owner.kit.system(), WATCH_TIMEOUT);
+    RemoteWatch.start(leader.kit.system(), WATCH_TIMEOUT);
     RemoteWatch.start(other.system(), WATCH_TIMEOUT);
-    return new RemoteWorld(owner, other);
+    return new RemoteWorld(leader, other);
   }
 
   /** The partition's proxy on the other node. */
   ActorRef<PartitionProtocol.Command> remotePartition() {
-    return remotePartition(fromOther(owner.partition()));
+    return remotePartition(fromOther(leader.partition()));
   }
 
   ActorRef<PartitionProtocol.Command> remotePartition(
@@ -80,21 +80,21 @@ final class RemoteWorld implements AutoCloseable {
     return other.spawn(RemotePartition.create(0, partition, () -> isTopicDeleted));
   }
 
-  /** The other node's reference to an actor on the owner's node. */
+  /** The other node's reference to an actor on the leader's node. */
   <T> ActorRef<T> fromOther(ActorRef<T> actor) {
-    String path = ActorRefResolver.get(owner.kit.system()).toSerializationFormat(actor);
+    String path = ActorRefResolver.get(leader.kit.system()).toSerializationFormat(actor);
     return ActorRefResolver.get(other.system()).resolveActorRef(path);
   }
 
   /** Silently disconnects the other node. */
   void cutOffOther() {
     shutTransport(other);
-    RemoteWatch.useHeartbeats(owner.kit.system(), List::of);
+    RemoteWatch.useHeartbeats(leader.kit.system(), List::of);
   }
 
-  /** Silently disconnects the owner's node. */
-  void cutOffOwner() {
-    shutTransport(owner.kit);
+  /** Silently disconnects the leader's node. */
+  void cutOffLeader() {
+    shutTransport(leader.kit);
   }
 
   private static void shutTransport(ActorTestKit kit) {
@@ -107,6 +107,6 @@ final class RemoteWorld implements AutoCloseable {
   @Override
   public void close() {
     other.shutdownTestKit();
-    owner.close();
+    leader.close();
   }
 }

@@ -296,7 +296,7 @@ class ShardedTopicsTest {
   }
 
   @Test
-  void aRequestWaitsForTheNextElectionAfterOwnershipIsLost() {
+  void aRequestWaitsForTheNextElectionAfterLeadershipIsLost() {
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     leadership.leaderEpoch.lose();
     assertThat(leadership.resign()).succeedsWithin(TIMEOUT);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Lines are never split, and each packet holds as many as fit. */
+/** Lines are never split, and each packet contains as many as fit. */
 class StatsdPacketsTest {
   @Test
   void aPacketIsFilledToExactlyItsSize() {

@@ -63,7 +63,7 @@ import org.junit.jupiter.api.io.TempDir;
  * -Dherald.model.seed=N} repeats the operations, but not the thread scheduling.
  */
 class ConcurrentOperationsTest {
-  private static final int BURSTS = Volume.of(60, 5_000);
+  private static final int BURSTS = Volume.of(12, 60, 5_000);
   private static final String NO_ROOM = "cannot create more topics or channels";
   private static final TopicName TOPIC = new TopicName("orders");
   private static final List<ChannelName> CHANNELS =

@@ -46,7 +46,7 @@ class DeposedTopicTest {
 
       leaderEpoch.lose();
       topic.tell(new TopicProtocol.Converged(0, state.incarnation(), state.revision(), Set.of()));
-      topic.tell(new TopicLifecycle.Held(1));
+      topic.tell(new TopicLifecycle.Suspended(1));
       sent.expectTerminated(topic, TIMEOUT);
       assertThat(EmbeddedStore.of(world.kit.system()).highestSequenceNr("topic|orders").join())
           .isPositive();

@@ -16,7 +16,7 @@ import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
-import io.herald.broker.inspect.PeekChannel.PeekState;
+import io.herald.broker.inspect.PeekState;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.redrive.DeadLetterFilter;

@@ -58,6 +58,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -138,6 +139,7 @@ class PassivationTest {
   }
 
   @Test
+  @Tag("long")
   void timersStillFire() {
     start(false, 1);
     apply(new ConfigChange(Optional.empty(), Map.of("ttl", "1s", "retention-age", "3s")));
@@ -252,7 +254,7 @@ class PassivationTest {
         NodeActors.on(world.kit.system(), "akka://partition", ShardHost.NAME);
     var check = new TopicProtocol.CheckIdle(0, world.kit.system().ignoreRef());
     int published = 0;
-    for (int round = Volume.of(100, 1_000); round > 0; round--) {
+    for (int round = Volume.of(20, 100, 1_000); round > 0; round--) {
       host.tell(new ShardHost.Envelope(TopicOrPartition.of(name), check, 0));
       LockSupport.parkNanos(random.nextLong(1L << random.nextInt(16, 23)));
       if (random.nextInt(4) == 0) {
@@ -268,6 +270,7 @@ class PassivationTest {
   }
 
   @Test
+  @Tag("long")
   void anIdleTopicLeavesWithItsShardAndIsLoadedByTheNextLeader() {
     start(true, 2);
     publish("a");

@@ -66,11 +66,11 @@ class TopicLifecycleTest {
   /** The table in the Javadoc. A transfer can also stop the topic in any phase. */
   private static final String TRANSITIONS =
       "LOADING>ABSENT LOADING>OPEN LOADING>DELETING ABSENT>CREATING CREATING>ABSENT CREATING>OPEN"
-          + " OPEN>DELETING OPEN>QUERYING QUERYING>HOLDING QUERYING>OPEN DELETING>PURGING";
+          + " OPEN>DELETING OPEN>QUERYING QUERYING>STOPPING QUERYING>OPEN DELETING>PURGING";
 
   /** These abandon a passivation, and are too rare to occur in every run. */
   private static final Set<String> RARE =
-      Set.of("QUERYING>DELETING", "HOLDING>OPEN", "HOLDING>QUERYING", "HOLDING>DELETING");
+      Set.of("QUERYING>DELETING", "STOPPING>OPEN", "STOPPING>QUERYING", "STOPPING>DELETING");
 
   private final Set<String> transitions = new TreeSet<>();
 
@@ -200,7 +200,7 @@ class TopicLifecycleTest {
     private final SplittableRandom random;
     private final Deque<Runnable> network = new ArrayDeque<>();
     private final Deque<Runnable> disk = new ArrayDeque<>();
-    private final Deque<Command> held = new ArrayDeque<>();
+    private final Deque<Command> buffered = new ArrayDeque<>();
     private final Deque<Command> mailbox = new ArrayDeque<>();
     private final Set<Timer> timers = EnumSet.noneOf(Timer.class);
     private final Map<Integer, TopicState> partitions = new HashMap<>(); // those with data
@@ -208,7 +208,7 @@ class TopicLifecycleTest {
     private TopicLifecycle topic; // null while it does not run
     private TopicState stored = TopicState.NONE;
     private Attached gateway; // null unless it is attached to the running topic
-    private boolean isHeld;
+    private boolean isSuspended;
     private boolean isLeaving;
     private boolean isLeader = true;
     private boolean hasFaults;
@@ -231,7 +231,7 @@ class TopicLifecycleTest {
       route(new Describe(0, ANY.narrow())); // starts it, as the loader does
       settle();
       assertThat(unanswered).isEmpty();
-      assertThat(held).isEmpty();
+      assertThat(buffered).isEmpty();
       assertThat(stored.phase()).isNotEqualTo(TopicState.Phase.DELETED);
       assertThat(partitions.values()).hasSize(stored.partitions()).allMatch(stored::equals);
       assertThat(stored.origin(CHANNEL).isPending()).isFalse();
@@ -302,15 +302,15 @@ class TopicLifecycleTest {
     void route(Command command) {
       if (topic == null) {
         topic = new TopicLifecycle(new TopicName("t"), ANY.narrow(), Duration.ofSeconds(30), this);
-        isHeld = true;
+        isSuspended = true;
         disk.add(() -> mailbox.add(new TopicLifecycle.Loaded(stored, stored)));
       }
-      (isHeld || isLeaving ? held : mailbox).add(command);
+      (isSuspended || isLeaving ? buffered : mailbox).add(command);
     }
 
     private void reroute() {
-      for (int left = held.size(); left > 0; left--) {
-        route(held.remove());
+      for (int left = buffered.size(); left > 0; left--) {
+        route(buffered.remove());
       }
     }
 
@@ -319,7 +319,7 @@ class TopicLifecycleTest {
     }
 
     void crash() {
-      held.clear();
+      buffered.clear();
       network.clear();
       unanswered.clear();
       end();
@@ -351,17 +351,17 @@ class TopicLifecycleTest {
       } else if (effect instanceof TopicLifecycle.ToPartition to) {
         transmit(() -> inPartition(to));
       } else if (effect instanceof TopicLifecycle.Forward forward) {
-        held.add(forward.command());
+        buffered.add(forward.command());
       } else if (effect instanceof TopicLifecycle.Store store) {
         assertThat(disk).as("other writes").isEmpty();
         disk.add(() -> write(store.events()));
       } else if (effect instanceof TopicLifecycle.QueryServers query) {
         disk.add(() -> mailbox.add(new TopicLifecycle.Listed(query.creator(), Listing.NONE)));
-      } else if (effect instanceof TopicLifecycle.Hold hold) {
-        isHeld = true;
-        mailbox.add(hold.confirmation());
+      } else if (effect instanceof TopicLifecycle.Suspend suspend) {
+        isSuspended = true;
+        mailbox.add(suspend.confirmation());
       } else if (effect instanceof TopicLifecycle.Resume) {
-        isHeld = false;
+        isSuspended = false;
         reroute();
       } else if (effect instanceof TopicLifecycle.Purge) {
         assertThat(partitions).as("data that the purge would orphan").isEmpty();
@@ -408,7 +408,7 @@ class TopicLifecycleTest {
         partitions.compute(index, (any, old) -> state.isLive() ? state : null);
         transmit(() -> route(new Converged(index, to.incarnation(), state.revision(), Set.of())));
       } else if (to.command() instanceof PartitionProtocol.Passivate query
-          && !isHeld
+          && !isSuspended
           && topic != null) {
         mailbox.add(new PartitionIdle(query.round(), index, !fails()));
       }

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.zip.Deflater;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -54,6 +55,7 @@ class CompressionTest {
   }
 
   @Test
+  @Tag("long")
   void aCompressionBombIsExpandedPieceByPieceOnDemand() {
     new DeflateLayer(6).addTo(server.pipeline().addLast("end", receiver), "end");
     server.config().setAutoRead(false);

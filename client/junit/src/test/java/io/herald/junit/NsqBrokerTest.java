@@ -8,11 +8,13 @@ import io.herald.client.Producer;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 
 /** Uses the extension as an application's test would. */
 @NsqBroker
 @Timeout(60)
+@Tag("long")
 class NsqBrokerTest {
   /**
    * The first run never finishes its message, which would otherwise be delivered first in the

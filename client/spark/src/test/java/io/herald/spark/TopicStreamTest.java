@@ -3,9 +3,11 @@ package io.herald.spark;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how a trigger's row limit is divided among partitions. */
+@Tag("long")
 class TopicStreamTest {
   @Test
   void aTriggerReadsUpToItsRowLimit() {

@@ -87,8 +87,7 @@ final class NsqListeners implements BeanPostProcessor, SmartLifecycle {
             || !(type instanceof ParameterizedType list)
             || parameter.isAnnotationPresent(Header.class)) {
           throw new IllegalStateException(
-              "a method with @NsqListener(batch = true) must take lists of bodies or"
-                  + " messages: "
+              "a method with @NsqListener(batch = true) must take lists of bodies or messages: "
                   + method);
         }
         type = list.getActualTypeArguments()[0];

@@ -88,8 +88,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
     } catch (ExecutionException wrong) {
       throw new InvalidPropertyException("nsq.topics", wrong.getCause());
     } catch (TimeoutException e) {
-      LOG.warn(
-          "topics and channels have not been created yet: no lookup or broker is" + " responding");
+      LOG.warn("topics and channels have not been created yet: no lookup or broker is responding");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the caller wants to abort startup
     }

@@ -10,9 +10,8 @@ public interface LeaderEpoch {
   long epoch();
 
   /**
-   * When the shard was last recovered after losing a majority of its replicas, in epoch
-   * milliseconds; 0 = never. Like a restore from a backup, such a recovery can lose the newest
-   * writes.
+   * When an operator last recovered the shard after it lost a majority of its replicas, in Unix
+   * milliseconds; 0 if never. Such a recovery can lose the newest writes.
    */
   default long recoveredMillis() {
     return 0;
@@ -35,9 +34,9 @@ public interface LeaderEpoch {
   boolean isValid();
 
   /**
-   * Completes when no earlier write of this node to the shard can still take effect, so that a
-   * restarted topic or partition reads the final state of its predecessor. Never fails, and need
-   * not complete once the leadership has ended.
+   * Completes when none of this node's earlier writes to the shard is still in progress, so that a
+   * restarted topic or partition reads all of them. Never fails, but may never complete if the
+   * leadership ends.
    */
   default CompletionStage<Done> awaitWrites() {
     return CompletableFuture.completedFuture(Done.getInstance());

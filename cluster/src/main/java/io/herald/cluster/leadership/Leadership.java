@@ -12,21 +12,14 @@ import java.util.concurrent.CompletionStage;
  * leader. All methods are thread-safe and do not block.
  *
  * <p>A shard can split: its leader resigns, and some of its topics and partitions move to a new
- * shard with the next number. Nodes learn of this at different times, even while they are still
- * stopping the shard's topics. The leader epoch of a topic or partition always increases, even
- * across a split.
+ * shard with the next number. Nodes learn of this at different times. The leader epoch of a topic
+ * or partition always increases, even across a split.
  */
 public interface Leadership {
-  /**
-   * The number of shards that this node knows of, which never decreases; 0 until a new node has
-   * learned its cluster's layout.
-   */
+  /** The number of shards, which never decreases; 0 until a new node has learned it. */
   int shards();
 
-  /**
-   * The zero-based shard of a topic or partition. Call this only once there is at least one shard.
-   * This is the only mapping from names to shards.
-   */
+  /** The zero-based shard of a topic or partition. Call this only once {@link #shards} is not 0. */
   int shardOf(TopicOrPartition key);
 
   /**
@@ -44,8 +37,8 @@ public interface Leadership {
     return Optional.empty();
   }
 
-  /** Whether this shard can contain topics, that is, whether {@link #shardOf} can return it. */
-  default boolean holdsTopics(int shard) {
+  /** False for a shard that {@link #shardOf} never returns. */
+  default boolean mayHaveTopics(int shard) {
     return true;
   }
 
@@ -57,18 +50,12 @@ public interface Leadership {
     return false;
   }
 
-  /**
-   * The cluster addresses of the nodes that may lead a shard, including this node, which leads it
-   * now. Empty for a shard that cannot contain topics.
-   */
+  /** The cluster addresses of all nodes that could lead a shard which this node leads now. */
   default List<Endpoint> candidates(int shard) {
     return List.of();
   }
 
-  /**
-   * Whether the store itself gives a joining node its share of the shards, so that the balancer can
-   * ignore shards without partitions.
-   */
+  /** Whether the store itself balances empty shards, so that the load balancer can ignore them. */
   default boolean spreadsEmptyShards() {
     return false;
   }
@@ -90,12 +77,7 @@ public interface Leadership {
    */
   CompletionStage<Done> leave();
 
-  /**
-   * The leader of a shard.
-   *
-   * @param node its cluster address
-   * @param epoch higher than the epochs of the shard's earlier leaders
-   */
+  /** A shard's leader: its cluster address, and an epoch above those of all earlier leaders. */
   record Leader(Endpoint node, long epoch) {}
 
   /**
@@ -109,17 +91,17 @@ public interface Leadership {
     void elected(int shard, LeaderEpoch leaderEpoch);
 
     /**
-     * This node must stop the shard's topics and partitions. In a planned transfer, the {@code
-     * LeaderEpoch} stays valid so that they can flush their cursors, until the returned stage
-     * completes or the transfer's deadline passes. In any other case, it is already invalid.
+     * This node must stop the shard's topics and partitions. In a planned transfer, they can still
+     * flush their cursors, because the {@code LeaderEpoch} stays valid until they have stopped or a
+     * deadline passes. In any other case, it is already invalid.
      *
      * @return completes when the topics and partitions have stopped; never fails
      */
     CompletionStage<Done> resigned(int shard);
 
     /**
-     * Announces a non-urgent transfer of the shard. Stopping unused topics now shortens the
-     * downtime of the topics that are in use.
+     * Announces that the shard will be transferred soon. The listener stops its unused topics now,
+     * so that the transfer interrupts the others more briefly.
      *
      * @return completes within seconds; never fails
      */
@@ -130,9 +112,7 @@ public interface Leadership {
     /** The number of shards has grown, so {@link Leadership#shardOf} has changed for some keys. */
     default void shardsChanged() {}
 
-    /**
-     * The result of {@link Leadership#leader} or {@link Leadership#unavailableReason} has changed.
-     */
+    /** The shard's leader, or its {@link Leadership#unavailableReason}, has changed. */
     void leaderChanged(int shard);
   }
 }

@@ -6,9 +6,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/**
- * The leadership of the embedded store: one shard, led by the node that locked the data directory.
- */
+/** The embedded store's leadership: one shard, led by the node that locked the data directory. */
 public enum SoleLeader implements Leadership, LeaderEpoch {
   INSTANCE;
 

@@ -31,11 +31,11 @@ public record TopicOrPartition(String topic, int partition) {
       return new TopicOrPartition(
           key.substring(name, slash), Integer.parseInt(key.substring(slash + 1)));
     }
-    int life = key.indexOf('|', name) + 1;
-    int partition = key.indexOf('|', life) + 1;
+    int incarnation = key.indexOf('|', name) + 1;
+    int partition = key.indexOf('|', incarnation) + 1;
     int end = key.indexOf('|', partition);
     return new TopicOrPartition(
-        key.substring(name, life - 1),
+        key.substring(name, incarnation - 1),
         Integer.parseInt(key, partition, end < 0 ? key.length() : end, 10));
   }
 
@@ -44,8 +44,9 @@ public record TopicOrPartition(String topic, int partition) {
   }
 
   /**
-   * The hash from which shards are computed. It must never change, because stored data depends on
-   * it. A topic shares it with its first partition, and further partitions get adjacent values.
+   * The hash that determines the shard. It must never change, because stored data depends on it. A
+   * topic and its first partition have the same hash, and further partitions have consecutive
+   * hashes.
    */
   public int shardHash() {
     return topic.hashCode() + Math.max(0, partition);

@@ -7,20 +7,19 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Decides when shards may be transferred merely to balance the nodes, with any shared store. A new
- * leader has to load its topics. If that work overloads it so that it loses the shard, and a
- * balancer then moves the shard back, the cluster never recovers. Balancing therefore waits until
- * every reachable node is settled, which means that it is not loading topics and has not lost
- * shards repeatedly. Failovers and shutdowns never wait. Thread-safe.
+ * Decides when shards may be transferred merely to balance the load. A new leader has to load its
+ * topics. If that overloads it so that it loses the shard, and a balancer moves the shard back, the
+ * cluster never recovers. Balancing therefore waits until every reachable node is settled: it is
+ * not loading topics and has not lost shards repeatedly. Failovers never wait. Thread-safe.
  */
 public final class TransferDamper {
-  /** How long loading can postpone balancing, because a topic may never finish loading. */
+  /** The longest that loading may postpone balancing, since a topic may never finish loading. */
   static final Duration LOADING_MAX = Duration.ofMinutes(5);
 
   /** Shards that are lost within this time count as one loss, because they share a cause. */
   static final Duration SAME_FAULT = Duration.ofSeconds(10);
 
-  /** A shard loss counts as repeated if it occurs this soon after the previous loss's cooldown. */
+  /** A shard loss counts as repeated if it occurs this soon after the previous cooldown ended. */
   static final Duration MEMORY = Duration.ofMinutes(2);
 
   /** How long a node that has repeatedly lost shards blocks balancing. */
@@ -63,9 +62,7 @@ public final class TransferDamper {
     }
   }
 
-  /**
-   * Whether this node is loading topics. Returns false after five minutes of continuous loading.
-   */
+  /** Whether this node is loading topics. False after five minutes of continuous loading. */
   public synchronized boolean isLoading() {
     long now = nanoTime.getAsLong();
     if (loading.getAsBoolean()) {

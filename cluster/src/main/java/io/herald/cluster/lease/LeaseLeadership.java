@@ -7,6 +7,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.ShardMap.Lease;
 import io.herald.cluster.lease.ShardMap.Status;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.config.Endpoint;
 import java.time.Duration;
@@ -43,16 +44,7 @@ public final class LeaseLeadership implements Leadership {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseLeadership.class);
   private static final double NANOS_PER_SECOND = 1e9;
 
-  /** How long it can take a node to learn that it has been granted a lease. */
   private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
-
-  /** How long a shard's topics may take to flush their cursors in a planned transfer. */
-  static final Duration RESIGN_DEADLINE = Duration.ofSeconds(5);
-
-  /**
-   * How long other nodes may take to learn from heartbeats that this node wants balancing paused.
-   */
-  private static final Duration HEARTBEAT_DELAY = Duration.ofSeconds(2);
 
   private final LeaseTable table;
   private final LeaseTime time;
@@ -81,15 +73,11 @@ public final class LeaseLeadership implements Leadership {
   private boolean isPollDue;
   private boolean isClosed;
 
-  /**
-   * Identifies a node and its sessions.
-   *
-   * @param address its cluster address
-   * @param name its name, which is stored for operators
-   * @param lease how long its session is valid after a renewal
-   */
+  /** A node's cluster address, its name, and how long its session is valid after a renewal. */
   public record LeaseHolder(Endpoint address, String name, Duration lease) {
-    /** A session ID; {@code unique} must never be reused, and contain no slash or white space. */
+    /**
+     * Builds a session ID. {@code unique} must never repeat, and must have no slash or white space.
+     */
     public String session(String unique) {
       return Sessions.id(address, lease, unique);
     }
@@ -111,8 +99,6 @@ public final class LeaseLeadership implements Leadership {
    * joined, this node first waits until it has reached one of them, or until their sessions have
    * expired. A node that the others reject therefore never leads a shard.
    *
-   * @param reachableNodes supplies the cluster addresses of the nodes that respond to this node
-   * @param damper decides when shards may move to a node that has joined or returned
    * @return completes when this node has joined; never fails
    */
   public CompletionStage<Done> start(
@@ -127,12 +113,7 @@ public final class LeaseLeadership implements Leadership {
     return joined;
   }
 
-  /**
-   * Ends the session so that other nodes need not wait for it to expire. The caller must have
-   * stopped writing.
-   *
-   * @return completes when the table update has succeeded or failed
-   */
+  /** Ends the session, so that no node waits for it to expire. All writes must have stopped. */
   public CompletionStage<Done> close() {
     return onLeaseThread(
         () -> {
@@ -206,7 +187,8 @@ public final class LeaseLeadership implements Leadership {
                   .filter(session -> isReachable(session) && Sessions.node(session).equals(to))
                   .findAny();
           if (lease == null || lease.hasResigned) {
-            return CompletableFuture.failedFuture(cannotTransfer(shard, "it is not led here"));
+            return CompletableFuture.failedFuture(
+                cannotTransfer(shard, "this node is not its leader"));
           } else if (target.isEmpty()) {
             return CompletableFuture.failedFuture(cannotTransfer(shard, to + " cannot take it"));
           }
@@ -246,10 +228,7 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /**
-   * Reads the shard map and acts on it. Only one request is in flight at a time, so this node never
-   * sees an older map after a newer one.
-   */
+  /** Reads the shard map, one request at a time, so that an older map never follows a newer one. */
   private void poll() {
     if (isClosed || listener == null || reachableNodes == null) {
       return;
@@ -328,9 +307,10 @@ public final class LeaseLeadership implements Leadership {
     if (!joined.isDone() && !others.isEmpty() && others.stream().noneMatch(this::isReachable)) {
       return next;
     }
-    boolean hasJustLost = lost.sum() > 0 && time.nanoTime() - lostAt < HEARTBEAT_DELAY.toNanos();
+    boolean hasJustLost =
+        lost.sum() > 0 && time.nanoTime() - lostAt < Timeouts.HEARTBEAT_NEWS.toNanos();
     if (hasJustLost && !others.isEmpty() && !others.contains(own) && !damper.isSettled()) {
-      return next; // do not rejoin yet, or the shards just lost would move back at once
+      return next; // rejoining now would move the lost shards straight back
     }
     for (String session : others) {
       if (isPredecessor(session)) {
@@ -351,7 +331,7 @@ public final class LeaseLeadership implements Leadership {
     return own != null && !own.isEnded() && own.id.equals(session);
   }
 
-  /** Whether the session is a leftover earlier session at this node's address. */
+  /** Whether the session is an earlier one of this node. */
   private boolean isPredecessor(String session) {
     return !isOwn(session) && Sessions.node(session).equals(self);
   }
@@ -381,10 +361,7 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /**
-   * Decides whether to postpone balancing. One decision covers all shards, so that all shards bound
-   * for a node move together.
-   */
+  /** Decides once for all shards whether to postpone balancing, so that they move together. */
   private void updateBalancing() {
     boolean isDue =
         map.leases().stream().anyMatch(lease -> isOwn(lease.session()) && isWantedElsewhere(lease));
@@ -440,10 +417,7 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /**
-   * Whether the session's node has long been unreachable from here but still serves clients, which
-   * then cannot use the shards that this node leads.
-   */
+  /** Whether the session's node has long been unreachable from here, but still serves clients. */
   private boolean servesOutOfReach(String session) {
     return sessions.isLongPartitionedFrom(session)
         && map.nodes().get(session).compareTo(Status.CUT_OFF) < 0;
@@ -467,7 +441,7 @@ public final class LeaseLeadership implements Leadership {
       if (mustMove) {
         resign(shard, current);
       }
-    } else if (mustMove || status == Status.LEAVING) { // release the lease unused
+    } else if (mustMove || status == Status.LEAVING) { // give up without starting the shard
       HeldLease unwanted = new HeldLease(sessions.own(), lease.epoch());
       unwanted.hasResigned = true;
       unwanted.end();
@@ -504,14 +478,11 @@ public final class LeaseLeadership implements Leadership {
     }
   }
 
-  /**
-   * Stops a shard's topics and partitions. Once they have stopped, this node's next update of the
-   * shard map releases the lease, even if the node that should take over has left.
-   */
+  /** Stops a shard's topics and partitions. The next poll after that releases the lease. */
   private void resign(int shard, HeldLease lease) {
     lease.hasResigned = true;
     stopping.add(shard);
-    time.after(RESIGN_DEADLINE, lease::end);
+    time.after(Timeouts.LEASE_FLUSH, lease::end);
     time.send(
         () -> listener.resigned(shard),
         (done, never) -> {

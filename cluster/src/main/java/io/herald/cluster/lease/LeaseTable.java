@@ -12,12 +12,7 @@ import java.util.concurrent.CompletionStage;
  * may or may not have been applied.
  */
 public interface LeaseTable {
-  /**
-   * The result of a renewal.
-   *
-   * @param isApplied whether this request incremented the renewal count
-   * @param renewals the current renewal count; −1 if the session has ended
-   */
+  /** A renewal's result: whether it was applied, and the session's renewal count (−1 if ended). */
   record Renewal(boolean isApplied, long renewals) {
     boolean isEnded() {
       return renewals < 0;
@@ -36,11 +31,7 @@ public interface LeaseTable {
   /** A session's renewal count; empty if the session has ended. */
   CompletionStage<OptionalLong> renewals(String session);
 
-  /**
-   * Ends a session if its renewal count equals {@code renewals}.
-   *
-   * @return whether the session has ended, now or earlier
-   */
+  /** Ends a session if its renewal count matches. Returns whether it has ended, now or earlier. */
   CompletionStage<Boolean> end(String session, long renewals);
 
   /** The shard map; empty until it has been created. */

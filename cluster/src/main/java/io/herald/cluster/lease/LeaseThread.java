@@ -9,7 +9,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.LoggerFactory;
 
-/** The system clock and a dedicated thread, so that renewals never queue behind other work. */
+/** Runs lease tasks on a dedicated thread, so that renewals never queue behind other work. */
 public final class LeaseThread implements LeaseTime, AutoCloseable {
   private final ScheduledThreadPoolExecutor thread =
       new ScheduledThreadPoolExecutor(

@@ -9,19 +9,14 @@ import java.util.function.Supplier;
 
 /** The clocks and the single thread on which all lease operations run. */
 public interface LeaseTime extends Executor {
-  /** Like {@link System#nanoTime}; may be called on any thread. */
   long nanoTime();
 
   /** Milliseconds since 1970; may jump. */
   long wallMillis();
 
-  /** Runs a task on the lease thread after a delay. */
   void after(Duration delay, Runnable task);
 
-  /**
-   * Sends a request and handles its response or failure on the lease thread. An exception while
-   * sending counts as a failed request.
-   */
+  /** Sends a request, and passes its response or exception to {@code next} on the lease thread. */
   default <T> void send(Supplier<CompletionStage<T>> request, BiConsumer<T, Throwable> next) {
     CompletionStage<T> stage;
     try {

@@ -28,7 +28,7 @@ public final class SessionFile {
   private final Path file;
   private final Path bootId;
 
-  /** The file in a data directory that this process has locked. */
+  /** Uses the session file in {@code directory}. This process must have locked the directory. */
   public SessionFile(Path directory) {
     this(directory, LINUX_BOOT_ID);
   }
@@ -38,7 +38,6 @@ public final class SessionFile {
     this.bootId = bootId;
   }
 
-  /** Records the session of this process. */
   public void write(String session) {
     try {
       if (!FileStatus.exists(file)) {
@@ -47,8 +46,8 @@ public final class SessionFile {
       Files.write(file, List.of(session, identity()));
     } catch (IOException e) {
       LOG.info(
-          "Cannot write {} ({}); after a crash this node will have to wait for its own lease to"
-              + " expire",
+          "Cannot write {} ({});"
+              + " after a crash this node will have to wait for its own lease to expire",
           file,
           e.toString());
     }
@@ -72,28 +71,22 @@ public final class SessionFile {
     }
   }
 
-  /**
-   * Ends the session of the previous process, if it is known and has not been ended yet.
-   *
-   * @return whether there was one and it has been ended
-   */
+  /** Ends the session of the previous process, and returns whether there was one to end. */
   public CompletionStage<Boolean> endFormer(LeaseTable table) {
     Optional<String> former = former();
-    return former.isEmpty()
-        ? CompletableFuture.completedFuture(false)
-        : CompletableFuture.completedFuture(former.get())
-            .thenCompose(table::renewals)
-            .thenCompose(
-                renewals ->
-                    renewals.isEmpty()
-                        ? CompletableFuture.completedFuture(false)
-                        : table.end(former.get(), renewals.getAsLong()));
+    if (former.isEmpty()) {
+      return CompletableFuture.completedFuture(false);
+    }
+    return CompletableFuture.completedFuture(former.get())
+        .thenCompose(table::renewals)
+        .thenCompose(
+            renewals ->
+                renewals.isEmpty()
+                    ? CompletableFuture.completedFuture(false)
+                    : table.end(former.get(), renewals.getAsLong()));
   }
 
-  /**
-   * The file's ID and the machine's boot ID. Fails if the file system has no file IDs, because a
-   * copy could not be detected.
-   */
+  /** The file's inode and the machine's boot ID, which differ in a copy of the data directory. */
   private String identity() throws IOException {
     Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     if (key == null) {

@@ -34,8 +34,8 @@ final class Sessions {
   static final int CHECKS_PER_LEASE = 8;
 
   /**
-   * A renewal count that no session has. Ending a session with this count changes nothing, and only
-   * checks whether the session has already ended.
+   * A renewal count that no session has. {@code LeaseTable.end} with this count ends nothing, and
+   * only reports whether the session has already ended.
    */
   private static final long NO_RENEWALS = -1;
 
@@ -110,7 +110,7 @@ final class Sessions {
     return renewalsWhileUnreachable(id) >= RENEWALS_PER_LEASE;
   }
 
-  /** Whether the network partition has lasted long enough for the other node to report it too. */
+  /** Whether the network partition has lasted long enough for the other node to notice it too. */
   boolean isLongPartitionedFrom(String id) {
     return renewalsWhileUnreachable(id) >= RENEWALS_PER_LEASE * 3 / 2;
   }
@@ -214,7 +214,6 @@ final class Sessions {
     }
   }
 
-  /** Logs only the first in a series of consecutive failures. */
   private void onFailure(String what, Throwable failure) {
     failedRenewals.increment();
     if (!isFailing) {
@@ -335,9 +334,7 @@ final class Sessions {
       this.timeoutNanos = period.toNanos() + period.toNanos() / 10;
     }
 
-    /**
-     * Records the renewal count that was just read, and returns whether the session has expired.
-     */
+    /** Records the renewal count that was just read. Returns whether the session has expired. */
     boolean isExpired(long count, boolean isReachable) {
       long now = time.nanoTime();
       if (isReachable) {

@@ -12,9 +12,9 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /**
- * The lease of every shard, and the sessions that can hold one. The map is stored as one row, so
- * that one transaction can move any number of shards and one read finds all leaders. Immutable; the
- * methods derive the next version, which any node may propose.
+ * Records which node's session holds the lease of each shard. The map is stored as one row, so one
+ * transaction can move any number of shards, and one read finds all leaders. Immutable: its methods
+ * return a changed copy, which any node may propose as the next version.
  *
  * @param version increases with each stored change; a lease's epoch is the version that granted it
  * @param nodes the sessions of the nodes that have joined, ordered by address
@@ -29,10 +29,7 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
   /** Whether a node accepts shards, from most to least willing. */
   enum Status {
     ACTIVE,
-    /**
-     * The node cannot reach some other node that serves clients. It leads shards only if no node is
-     * fully connected.
-     */
+    /** The node cannot reach some other node. It leads only if no node is fully connected. */
     PARTLY_CONNECTED,
     /** The node is on the smaller side of a network partition. It leads only if no other can. */
     CUT_OFF,
@@ -44,8 +41,8 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
    *
    * @param session the holder; empty if there is none
    * @param preferred the session that should hold it, as soon as the holder has released it
-   * @param isPinned whether an explicit transfer placed the shard, so that it stays there when a
-   *     joining node causes a rebalance
+   * @param isPinned whether an explicit transfer placed the shard, so that it stays when a node
+   *     joins
    */
   record Lease(String session, long epoch, String preferred, boolean isPinned) {
     private Lease preferring(String other) {
@@ -115,7 +112,8 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
   /**
    * Grants each free lease to its preferred node, or else to the node with the fewest shards.
    *
-   * @param isReachable selects the sessions to choose from if possible; the others may be dead
+   * @param isReachable whether a session's node responds. An unreachable node may be dead, so it is
+   *     chosen only if no candidate is reachable
    */
   ShardMap granted(Predicate<String> isReachable) {
     Status best = nodes.values().stream().min(Comparator.naturalOrder()).orElse(Status.LEAVING);
@@ -135,8 +133,8 @@ public record ShardMap(long version, SortedMap<String, Status> nodes, List<Lease
   }
 
   /**
-   * The candidate with the fewest shards. A tie is broken by avoiding the nodes of adjacent shards,
-   * which contain partitions of the same topics.
+   * The candidate with the fewest shards. On a tie, prefers a node that does not lead the
+   * neighboring shard numbers, because a topic's partitions are in consecutive shards.
    */
   private String leastUsed(List<String> candidates, int shard) {
     List<Lease> adjacent =

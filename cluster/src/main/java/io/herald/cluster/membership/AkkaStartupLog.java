@@ -13,10 +13,7 @@ public final class AkkaStartupLog {
   private static final List<String> LOGGERS =
       List.of("akka.cluster", "akka.stream.Materializer", "akka.remote.artery");
 
-  /**
-   * Loggers for events that Herald reports more concisely: connections and members ({@link Peers}),
-   * unavailable topics ({@code Topics}), and slow shutdowns.
-   */
+  /** Loggers for events that Herald reports itself: connections, members and slow shutdowns. */
   private static final List<String> REPORTED_BY_HERALD =
       List.of(
           "akka.stream.Materializer",

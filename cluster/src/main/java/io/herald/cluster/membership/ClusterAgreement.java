@@ -14,18 +14,13 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * The settings that must be the same on all nodes. {@link Peers} compares them in each heartbeat.
- */
+/** The settings that must be the same on all nodes. {@link Peers} compares them. */
 public final class ClusterAgreement {
   private static final String PATH = "herald.cluster-agreement.";
   private static final String WITHOUT = "without";
   private static final String VERSION = "version";
 
-  /**
-   * The key for the oldest data format that a node can read. Nodes must agree on it, so that no
-   * replica copies data that is too old for it to read.
-   */
+  /** The oldest data format that a node reads. It must match, because replicas copy data files. */
   private static final String FORMAT = "oldest-data-format";
 
   private static final List<String> POINTS =
@@ -40,10 +35,7 @@ public final class ClusterAgreement {
           "max-body-size",
           "default-partitions");
 
-  /**
-   * The key for the random ID of Herald's Cassandra tables. Comparing keyspace names is not enough,
-   * because two Cassandra clusters may each have a keyspace with the same name.
-   */
+  /** The random ID of Herald's tables. It tells apart keyspaces of two Cassandra clusters. */
   private static final String SCHEMA_ID = "cassandra-schema-id";
 
   /** The key of {@link SharedState#clusterId}, which a node may learn while it runs. */
@@ -64,10 +56,7 @@ public final class ClusterAgreement {
     return values;
   }
 
-  /**
-   * The settings that must match because nodes share partitions, which is the case only with a
-   * shared store.
-   */
+  /** The settings that must match only with a shared store, where nodes share partitions. */
   private static Map<String, String> shared(Settings settings) {
     Map<String, String> points = new LinkedHashMap<>();
     points.put("cassandra-keyspace", settings.cassandra().cassandraKeyspace());
@@ -82,10 +71,7 @@ public final class ClusterAgreement {
     return points;
   }
 
-  /**
-   * Returns configuration that makes nodes also compare the schema ID, which is generated randomly
-   * when the Cassandra tables are created.
-   */
+  /** Configuration that makes nodes also compare the random ID of their Cassandra tables. */
   public static Config ofCassandra(String schemaId) {
     return ConfigFactory.parseMap(Map.of(PATH + SCHEMA_ID, schemaId), "cluster agreement");
   }
@@ -142,10 +128,7 @@ public final class ClusterAgreement {
             && Math.abs(Integer.parseInt(one[1]) - Integer.parseInt(two[1])) <= 1);
   }
 
-  /**
-   * Describes the settings that differ. Omits those that apply to only one node's store, because
-   * the difference in store is already reported.
-   */
+  /** Describes the settings that differ. Skips settings that either node's store does not use. */
   private static String differences(
       List<String> points, Map<String, String> theirs, Map<String, String> own) {
     return points.stream()
@@ -153,7 +136,7 @@ public final class ClusterAgreement {
         .filter(point -> !WITHOUT.equals(theirs.get(point)) && !WITHOUT.equals(own.get(point)))
         .map(
             point ->
-                "%s is %s here and %s"
+                "%s is %s here and %s there"
                     .formatted(
                         point,
                         own.getOrDefault(point, "unknown"),

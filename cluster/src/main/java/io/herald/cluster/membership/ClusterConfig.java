@@ -7,14 +7,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/**
- * The Akka remoting and shutdown configuration that depends on the node's settings;
- * herald-node.conf has the rest.
- */
+/** The Akka configuration that depends on the node's settings; herald-node.conf has the rest. */
 public final class ClusterConfig {
   private ClusterConfig() {}
 
-  /** The configuration values, keyed by their Akka configuration path. */
   public static Map<String, Object> of(Settings settings) {
     ClusterSettings cluster = settings.cluster();
     Map<String, Object> values = new HashMap<>(ClusterAgreement.config(settings));

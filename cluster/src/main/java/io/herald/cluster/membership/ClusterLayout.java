@@ -11,7 +11,6 @@ import java.util.Optional;
  * @param warnings sentences for the operator about repairs or removals that cannot proceed
  */
 public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> warnings) {
-  /** The layout of a store without replicas. */
   public static final ClusterLayout NONE = new ClusterLayout(List.of(), List.of(), List.of());
 
   /** Whether a node should store replicas. */
@@ -63,8 +62,8 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
    *
    * @param hasMessages false for the metadata group
    * @param bytes the approximate size of one replica
-   * @param problem why the group is unavailable for longer than an election takes, which replicas
-   *     survive, and how to fix it
+   * @param problem why the group is unavailable, and how to fix that; empty during a normal
+   *     election
    */
   public record Group(
       int number,

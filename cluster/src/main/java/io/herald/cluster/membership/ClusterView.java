@@ -37,8 +37,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * This node's view of the other nodes, with any store. {@link Peers} maintains the view, and
- * reading it sends no messages. It never determines who leads a shard. Thread-safe.
+ * This node's view of the other nodes, used with every type of store. {@link Peers} maintains the
+ * view, and reading it sends no messages. Shard leadership does not depend on it. Thread-safe.
  */
 public final class ClusterView {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
@@ -98,8 +98,8 @@ public final class ClusterView {
   /**
    * Starts discovering the other nodes, without waiting for them.
    *
-   * @param gossipSystems starts an actor system that other nodes reach through this node's cluster
-   *     port; called once another node is known, and for each restart of the gossip
+   * @param gossipSystems creates the actor system for gossip, which other nodes reach through this
+   *     node's cluster port. It is called once another node is known, and whenever gossip restarts
    */
   public static ClusterView join(
       ActorSystem<?> system,
@@ -131,10 +131,7 @@ public final class ClusterView {
             .collect(Collectors.toUnmodifiableSet());
   }
 
-  /**
-   * Checks in the background whether a node's port is open, because startup waits only for such
-   * nodes.
-   */
+  /** Checks in the background whether a node's port is open. If not, startup skips that node. */
   private void probe(Endpoint endpoint) {
     system
         .dispatchers()
@@ -170,8 +167,7 @@ public final class ClusterView {
   }
 
   /**
-   * The error message, with possible causes, for a node that reaches none of its seeds or
-   * previously known nodes. Empty if there are no such nodes to contact.
+   * The error message to show if no seed or former peer responds; empty if there are none to try.
    */
   public static Optional<String> noResponseFromSeeds(Settings settings) {
     Endpoint own = settings.cluster().advertisedAddress();
@@ -196,17 +192,13 @@ public final class ClusterView {
     profile = own;
   }
 
-  /**
-   * Starts exchanging the usage of publish limits in heartbeats, if the store is shared.
-   * Independent nodes each have their own topics, and so their own limits.
-   */
+  /** Starts exchanging the usage of publish limits in heartbeats, if the store is shared. */
   public void exchange(PublishUsage.Exchange limits) {
     usage = isStoreShared ? Optional.of(limits) : Optional.empty();
   }
 
   /**
-   * Creates the damper that postpones balancing while any node is unsettled. Nodes exchange their
-   * dampers' states in heartbeats.
+   * Creates the damper that postpones balancing while any node is loading topics or losing shards.
    *
    * @param isLoading whether this node is starting topics after an election; must not block
    */
@@ -220,7 +212,9 @@ public final class ClusterView {
     return reachable;
   }
 
-  /** Like {@link #reachable}, as Akka addresses; {@code own} is this node's. */
+  /**
+   * The Akka addresses of the {@link #reachable} nodes. {@code own} is this node's Akka address.
+   */
   public List<Address> others(Address own) {
     return reachable.stream().map(node -> NodeActors.address(own, node)).toList();
   }
@@ -240,7 +234,6 @@ public final class ClusterView {
     return warnings;
   }
 
-  /** The value of {@code --cluster-name}. */
   public String name() {
     return settings.cluster().clusterName();
   }
@@ -249,7 +242,6 @@ public final class ClusterView {
     return isStoreShared;
   }
 
-  /** This node. */
   public Member self() {
     String own = endpoint(self.address());
     return new Member(own, HeraldVersion.HERALD_VERSION, profile.get(), true, false, false);
@@ -262,7 +254,9 @@ public final class ClusterView {
         .toList();
   }
 
-  /** Removes nodes with this name or cluster address from all lists, unless they still respond. */
+  /**
+   * Makes all nodes forget the node with this name or cluster address, unless it still responds.
+   */
   public CompletionStage<RemovalResult> forget(String node) {
     return AskPattern.ask(
         peers,
@@ -277,10 +271,7 @@ public final class ClusterView {
     return at < 0 ? "" : address.substring(at + 1);
   }
 
-  /**
-   * A node. It counts as lost once it has been unreachable long enough for lookup to omit it, or
-   * has left in a graceful shutdown.
-   */
+  /** A cluster node. It is lost if lookups omit it, because it shut down or stopped responding. */
   public record Member(
       String endpoint,
       String version,

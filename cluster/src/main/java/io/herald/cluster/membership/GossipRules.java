@@ -30,24 +30,24 @@ import java.util.stream.Collectors;
  * </ul>
  */
 final class GossipRules {
-  /** How long after its heartbeat timeout has expired a silent member is downed. */
+  /** The extra wait, after the heartbeat timeout, before a silent member is marked as down. */
   static final Duration DOWN_MARGIN = Duration.ofSeconds(2);
 
   private static final Duration STEADY_CONTACT = Duration.ofSeconds(1);
 
   /**
-   * How long a gossip system tries to join an Akka cluster before it restarts. Otherwise, it would
-   * try forever if the cluster admitted it and removed it again before the confirmation arrived.
+   * How long to try to join an Akka cluster before restarting the actor system. Akka would retry
+   * forever if the cluster admitted this node and removed it before the confirmation arrived.
    */
   private static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
 
   /**
-   * What a node's heartbeat says about its gossip system.
+   * The state of a node's gossip actor system, as sent in its heartbeats.
    *
-   * @param uid the system's incarnation; 0 if none is running
-   * @param lowest the lowest address in its cluster; empty if it has not joined one
-   * @param counters the highest heartbeat counter that the node knows for itself and for each other
-   *     member, by UID
+   * @param uid the actor system's incarnation; 0 if it is not running
+   * @param lowest the lowest member address in its Akka cluster; empty if it has not joined one
+   * @param counters by UID, the highest heartbeat counter that the node has seen for each member,
+   *     including itself
    */
   record Status(long uid, String lowest, Map<Long, Long> counters) {
     static final Status STOPPED = new Status(0, "", Map.of());
@@ -64,15 +64,12 @@ final class GossipRules {
       return counters.containsKey(member);
     }
 
-    /**
-     * The members' heartbeat counters, ordered by UID. They are the only part of the status that
-     * changes with every heartbeat.
-     */
+    /** The members' heartbeat counters, ordered by UID. Heartbeats send them without the UIDs. */
     List<Long> counterValues() {
       return List.copyOf(new TreeMap<>(counters).values());
     }
 
-    /** A copy with the given {@link #counterValues}; missing values become 0. */
+    /** Returns a copy with new counters, given in UID order. Missing values become 0. */
     Status withCounters(List<Long> values) {
       Map<Long, Long> replaced = new TreeMap<>(counters);
       Iterator<Long> next = values.iterator();
@@ -90,10 +87,9 @@ final class GossipRules {
   /** Keeps running, counts the {@code alive} members as reachable, and downs the {@code lost}. */
   record Stay(Set<NodeId> alive, Set<NodeId> lost) implements Plan {}
 
-  /** Replaces the gossip system; the reason is for the log. */
+  /** Restarts the actor system that runs the gossip. The reason is logged. */
   record Restart(String reason) implements Plan {}
 
-  /** What is known about another member. */
   private static final class Liveness {
     long counter;
     long aliveUntil;
@@ -112,13 +108,7 @@ final class GossipRules {
   private long joiningSince;
   private long lowerClusterSince;
 
-  /**
-   * Creates the rules for a system that has just started.
-   *
-   * @param self this node's address and its gossip system's UID; this class identifies all members
-   *     that way
-   * @param timeout {@code --cluster-failure-after}
-   */
+  /** {@code self} is this node's address with the UID of its gossip actor system. */
   GossipRules(NodeId self, Duration timeout, long now) {
     this.self = self;
     this.timeoutNanos = timeout.toNanos();

@@ -2,6 +2,7 @@ package io.herald.cluster.membership;
 
 import io.herald.cluster.membership.Peers.Greeting;
 import io.herald.cluster.membership.Peers.Heartbeat;
+import io.herald.cluster.runtime.Timeouts;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -11,13 +12,11 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Collectors;
 
 /**
- * Tracks the heartbeats between this node and one peer, and which version of the other's greeting
- * (its announced state) each side has. Any heartbeat may be lost. Reads no clock: callers pass
- * monotonic nanoseconds. Not thread-safe.
+ * Tracks the heartbeats between this node and one peer. Each side announces its state in a
+ * versioned greeting, and confirms the version that it has received. Any heartbeat may be lost.
+ * Callers pass the time in monotonic nanoseconds. Not thread-safe.
  */
 final class Heartbeats {
-  private static final Duration INTERVAL_MAX = Duration.ofSeconds(1);
-
   /** The minimum number of heartbeats that a node must miss to be considered unreachable. */
   private static final int HEARTBEATS_PER_FAILURE = 3;
 
@@ -39,8 +38,8 @@ final class Heartbeats {
   private Greeting own; // null until the first heartbeat
 
   /**
-   * The version of the state that this node announces (its greeting). It starts at a random value,
-   * so that the peer's confirmation of a version sent by an earlier instance does not match.
+   * The version of the state that this node announces. It starts at a random value, so that the
+   * peer's confirmation of a version from before a restart does not match.
    */
   private long version = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
@@ -52,7 +51,6 @@ final class Heartbeats {
   private long seen;
   private List<Long> counters = List.of();
 
-  /** Creates an instance; {@code timeout} is {@code --cluster-failure-after}. */
   Heartbeats(Duration timeout, long now) {
     // Use less than the full interval, so that a timer that fires early still sends a heartbeat.
     this.intervalNanos = interval(timeout).toNanos() * 5 / 8;
@@ -61,7 +59,7 @@ final class Heartbeats {
 
   /** The time between two heartbeats while nothing changes. */
   static Duration interval(Duration timeout) {
-    return Collections.min(List.of(timeout.dividedBy(HEARTBEATS_PER_FAILURE), INTERVAL_MAX));
+    return Collections.min(List.of(timeout.dividedBy(HEARTBEATS_PER_FAILURE), Timeouts.HEARTBEAT));
   }
 
   /**
@@ -95,10 +93,7 @@ final class Heartbeats {
             isPadded ? Optional.of(PADDING) : Optional.empty()));
   }
 
-  /**
-   * Records a heartbeat, and returns the state that its sender announces (its greeting). Empty if
-   * the heartbeat refers to a version of the greeting that this node has not received.
-   */
+  /** Records a heartbeat, and returns the state that its sender has announced, if known. */
   Optional<Greeting> receive(Heartbeat heartbeat) {
     confirmed = heartbeat.seen();
     if (heartbeat.greeting().isPresent()) {
@@ -112,7 +107,7 @@ final class Heartbeats {
     return received;
   }
 
-  /** The gossip counters from the last heartbeat for which {@code receive} returned a greeting. */
+  /** The members' heartbeat counters, as last reported by the peer. */
   List<Long> counters() {
     return counters;
   }

@@ -23,10 +23,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes the addresses of the other nodes to {@code DIR/cluster-members}, one per line, so that
- * this node finds them after a restart. Otherwise a node without seeds, which may be the seed of
- * all others, would come back as a separate cluster.
+ * this node finds them after a restart. Otherwise, a node that has no seed nodes configured would
+ * restart as a separate cluster, even if it is the seed of all the others.
  *
- * <p>Each node's profile follows its address as JSON, so that missing nodes can be named.
+ * <p>Each address is followed by the node's profile as JSON, so that a missing node can be reported
+ * by name.
  */
 final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
@@ -35,10 +36,8 @@ final class KnownMembers {
   private KnownMembers() {}
 
   /**
-   * The other members when this node last ran; empty if the file is missing or malformed.
-   *
-   * @throws UncheckedIOException if the file cannot be read. Ignoring the error would make the node
-   *     forget its cluster.
+   * The other members when this node last ran; empty if the file is missing or malformed. An I/O
+   * error is thrown, because ignoring it would make the node forget its cluster.
    */
   static Map<Endpoint, NodeProfile> read(Path directory) {
     try {
@@ -63,10 +62,7 @@ final class KnownMembers {
     write(directory.resolve(FILE), lines);
   }
 
-  /**
-   * Records this node's address and incarnation in its data directory. Returns the address recorded
-   * there before if it differs, which means that the node has moved.
-   */
+  /** Records this node's address in its data directory. Returns the old address if it differs. */
   static Optional<String> moved(Path directory, NodeId self) {
     Path file = directory.resolve(NodeSettings.ADDRESS_FILE);
     try {
@@ -87,8 +83,8 @@ final class KnownMembers {
       Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
     } catch (IOException failure) {
       LOG.warn(
-          "Cannot write {}, so this node may not find its cluster after a restart unless it has"
-              + " --cluster-seed: {}",
+          "Cannot write {}, so this node may not find its cluster after a restart"
+              + " unless it has --cluster-seed: {}",
           file,
           failure.toString());
     }

@@ -35,10 +35,7 @@ import org.slf4j.LoggerFactory;
 final class LookupGossip {
   private static final Logger LOG = LoggerFactory.getLogger(LookupGossip.class);
 
-  /**
-   * The longest wait for the previous gossip system to stop before a new one starts. Also the delay
-   * before a failed start is retried.
-   */
+  /** The longest wait for the old actor system to stop, and the delay after a failed start. */
   private static final Duration RESTART_DELAY_MAX = Duration.ofSeconds(10);
 
   /** The time between two rounds of Distributed Data while the nodes are in sync. */
@@ -56,10 +53,7 @@ final class LookupGossip {
   private GossipRules.Plan previous;
   private boolean isClosed;
 
-  /**
-   * Creates an instance. It calls {@code systems} to start the gossip actor system, but not before
-   * the first {@link #step}.
-   */
+  /** {@code systems} starts the gossip actor system, and is first called by {@link #step}. */
   LookupGossip(
       ActorSystem node,
       Duration failureAfter,
@@ -72,14 +66,12 @@ final class LookupGossip {
     this.blocking = node.dispatchers().lookup("akka.actor.default-blocking-io-dispatcher");
   }
 
-  /** The status for this node's next heartbeat. */
   synchronized GossipRules.Status status() {
     return rules == null ? GossipRules.Status.STOPPED : rules.status();
   }
 
   /**
-   * Runs the gossip rules once, and joins, downs members or restarts as they decide. Does not
-   * block.
+   * Runs the gossip rules once, without blocking, and carries out their decision.
    *
    * @param contacts the nodes with which this node has two-way contact, by {@code host:port}
    * @param isInSync whether all contacts have the same registry and members as this node
@@ -118,7 +110,7 @@ final class LookupGossip {
       stay.lost().forEach(it -> cluster.down(address(cluster, it.address())));
     } else if (plan instanceof GossipRules.Restart restart) {
       LOG.info(
-          "Lookup registry: this node rejoins the gossip, because {}; clients are not affected",
+          "Lookup registry: rejoining the gossip because {}; clients are not affected",
           restart.reason());
       rules = null;
       startAfter(stop(cluster));
@@ -150,8 +142,8 @@ final class LookupGossip {
       return Cluster.get(system);
     } catch (RuntimeException failure) {
       LOG.error(
-          "Lookup registry: cannot start the gossip; retrying. Until then, /lookup misses changes"
-              + " on other nodes",
+          "Lookup registry: cannot start the gossip; retrying."
+              + " Until then, /lookup misses changes on other nodes",
           failure);
       throw failure;
     }
@@ -167,7 +159,7 @@ final class LookupGossip {
         .toCompletableFuture();
   }
 
-  /** The node's configuration and advertised address, overridden by {@code herald.gossip}. */
+  /** The gossip system's configuration: the main system's, overridden by {@code herald.gossip}. */
   private Config config() {
     int port = Adapter.toTyped(node).address().getPort().orElseThrow();
     return ConfigFactory.parseMap(Map.of("akka.remote.artery.canonical.port", port))

@@ -6,28 +6,21 @@ import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;
 
-/**
- * This node's view of another node. Reads no clock: callers pass monotonic nanoseconds. Not
- * thread-safe; owned by {@link Peers}.
- */
+/** This node's view of another node. Callers pass monotonic nanoseconds. Not thread-safe. */
 final class Peer {
   /** A slow peer's timeout grows to this multiple of the longest recent gap in its heartbeats. */
   private static final int GAPS_PER_TIMEOUT = 2;
 
-  /**
-   * A gap between heartbeats that exceeds this multiple of the configured timeout counts as an
-   * outage, and does not extend the peer's timeout.
-   */
+  /** A gap of more than this many timeouts is an outage, and does not extend the peer's timeout. */
   private static final int TIMEOUTS_PER_OUTAGE = 2;
 
-  /** How long the longest gap between a peer's heartbeats keeps extending its timeout. */
+  /** How long a gap between a peer's heartbeats continues to extend that peer's timeout. */
   private static final Duration GAP_MEMORY = Duration.ofSeconds(30);
 
   private static final Duration PROBE_INTERVAL = Duration.ofSeconds(5);
 
   /**
-   * For this long after a peer reconnects, each of its heartbeats triggers a probe on the data
-   * connection, because the first probe may be lost.
+   * For this long after a reconnect, a probe is sent with every heartbeat, as probes may be lost.
    */
   private static final Duration RECONNECTING = Duration.ofSeconds(3);
 
@@ -39,10 +32,7 @@ final class Peer {
   private final long timeoutNanos;
   private final boolean isSeed;
 
-  /**
-   * The peer's last announced profile, possibly saved by an earlier run of this node; null if the
-   * peer was never accepted as a member.
-   */
+  /** The last profile that the peer announced, even before a restart; null if it never joined. */
   private ClusterView.NodeProfile profile;
 
   private Peers.Greeting greeting; // the latest; null if the peer has not responded since startup
@@ -52,7 +42,7 @@ final class Peer {
   private long heardAt;
   private long gapNanos;
   private long gapAt;
-  private boolean isStarting; // whether either node was starting at the last greeting
+  private boolean isStarting; // whether either node was starting at the last heartbeat
   private long connectedAt;
   private long probeSentAt;
   private long probedAt;
@@ -60,10 +50,7 @@ final class Peer {
   /** The ranges of the lookup registry whose checksums have matched the peer's at least once. */
   private final BitSet converged = new BitSet();
 
-  /**
-   * Creates a peer. {@code before} is its profile from this node's previous run, or null. Seeds are
-   * never removed. {@code timeout} is {@code --cluster-failure-after}.
-   */
+  /** {@code before} is the peer's profile from this node's previous run, or null. */
   Peer(
       ActorRef<Peers.Command> actor,
       boolean isSeed,
@@ -119,15 +106,14 @@ final class Peer {
 
   /** Whether the peer's heartbeats are arriving, and its data connection is not stuck. */
   boolean isHeard(long now) {
-    return isGreeting(now) && now - probedAt <= PROBE_TIMEOUT.toNanos() + timeoutNanos;
+    return hasRecentHeartbeat(now) && now - probedAt <= PROBE_TIMEOUT.toNanos() + timeoutNanos;
   }
 
   /**
    * Whether the peer's last heartbeat arrived within the timeout. The timeout is up to four times
-   * as long during startup, or if the peer has recently been slow, so that an overloaded machine
-   * does not flap.
+   * as long during startup or after recent delays, so that an overloaded node does not flap.
    */
-  private boolean isGreeting(long now) {
+  private boolean hasRecentHeartbeat(long now) {
     long gap = isStarting ? TIMEOUTS_PER_OUTAGE * timeoutNanos : gapNanos;
     return isListed && now - heardAt <= Math.max(timeoutNanos, GAPS_PER_TIMEOUT * gap);
   }
@@ -147,7 +133,6 @@ final class Peer {
     return isDue;
   }
 
-  /** Records a {@link Peers.DataProbe} from the peer. */
   void probed(long now) {
     probedAt = now;
   }
@@ -159,18 +144,15 @@ final class Peer {
         && greeting.hears().contains(self.address());
   }
 
-  /** Whether the peer is listed, and its current incarnation is {@code run}. */
+  /** Whether {@code /lookup} lists the peer, and its current incarnation is {@code run}. */
   boolean is(NodeId run) {
     return isListed && greeting.from().equals(run);
   }
 
-  /**
-   * Records a greeting; returns whether the peer is newly listed or is a new incarnation of a
-   * listed node.
-   */
+  /** Records the peer's announced state. Returns whether the peer has just joined or restarted. */
   boolean greeted(Peers.Greeting now, long at) {
     boolean isNew = !is(now.from());
-    if (isNew || !isGreeting(at)) {
+    if (isNew || !hasRecentHeartbeat(at)) {
       connectedAt = at;
       probedAt = at;
     }
@@ -182,7 +164,7 @@ final class Peer {
     }
     greeting = now;
     if (profile == null || !now.profile().equals(ClusterView.NodeProfile.UNKNOWN)) {
-      profile = now.profile(); // a starting node does not know its ports yet
+      profile = now.profile(); // UNKNOWN while the peer is starting
     }
     heardAt = at;
     isListed = true;
@@ -199,10 +181,7 @@ final class Peer {
     }
   }
 
-  /**
-   * Records a greeting with mismatched settings; returns whether it is the first from this
-   * incarnation.
-   */
+  /** Marks the peer as rejected. Returns false if it was already rejected and has not restarted. */
   boolean rejected(Peers.Greeting now, long at) {
     boolean isNews = !isRejected || !greeting.from().equals(now.from());
     greeting = now;
@@ -212,12 +191,10 @@ final class Peer {
     return isNews;
   }
 
-  /** Whether the peer's last greeting was rejected. */
   boolean isRejected() {
     return isRejected;
   }
 
-  /** Records a graceful shutdown. */
   void leave() {
     unlist();
     hasLeft = true;
@@ -238,9 +215,9 @@ final class Peer {
   }
 
   /**
-   * Compares this node's lookup registry with the peer's last checksums. Returns true once each
-   * range has matched at least once while both nodes were in the same gossip cluster. Ranges are
-   * compared separately, because a registry that keeps changing never matches as a whole.
+   * Whether this node has received the peer's lookup registry. The registry is divided into ranges,
+   * and each range's checksum must have matched the peer's at least once. A single checksum would
+   * never match while the registry keeps changing.
    */
   boolean compareRegistry(long gossipUid, List<Long> checksums) {
     if (greeting.gossip().lists(gossipUid)) {

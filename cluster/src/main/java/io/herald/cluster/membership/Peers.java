@@ -58,13 +58,9 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
   static final String NAME = "herald-peers";
 
-  private static final String REJECTED =
-      "Rejected a node that tried to join the cluster because its settings" + " differ: {} there";
-
-  /** For this long after a membership change, the gossip rules run at the faster tick rate. */
+  /** After a membership change, this actor runs at the fast {@link #TICK} rate for this long. */
   private static final Duration CHANGING = Duration.ofSeconds(10);
 
-  /** How often the gossip rules run shortly after a membership change. */
   private static final Duration TICK = Duration.ofMillis(100);
 
   /** How often this node looks for changes of its state, and for silent nodes. */
@@ -73,7 +69,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** How long startup waits for nodes that accept connections but have not responded yet. */
   private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
-  /** How long startup waits for the registry of the nodes that have responded. */
+  /** How long startup waits to receive the lookup registry from the nodes that have responded. */
   private static final Duration SYNC_TIMEOUT = Duration.ofSeconds(30);
 
   /** How long to try an address that was never a member and is not configured. */
@@ -83,9 +79,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private static final Duration MOVING = Duration.ofMinutes(1);
 
   /** A longer gap between two messages to this actor means that this node was paused or starved. */
-  private static final Duration STEP_MAX = Duration.ofMillis(600);
+  private static final Duration STEP_MAX = GREETING_INTERVAL_MAX.plusMillis(100);
 
-  /** Messages from other nodes, and local commands. */
   sealed interface Command {}
 
   /**
@@ -137,10 +132,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       boolean isUnsettled,
       Optional<DataSettings> settings) {}
 
-  /**
-   * A probe on the data connection, which heartbeats do not use. It opens that connection early,
-   * and reveals if it is stuck while heartbeats still arrive.
-   */
+  /** A message sent over the data connection, to open it and to test that it is not stuck. */
   record DataProbe(String address) implements Command, NodeMessage {}
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
@@ -214,8 +206,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private long steppedAt = System.nanoTime();
 
   /**
-   * Nanoseconds since startup. Time during which this node was paused is excluded, so that peers do
-   * not appear to have timed out after a pause.
+   * Nanoseconds since startup, excluding any time during which this node was paused. Otherwise,
+   * peers would appear to have timed out after a pause.
    */
   private long now;
 
@@ -311,7 +303,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     Peer peer = add(heartbeat.address(), false, null);
     Optional<Greeting> known = peer.heartbeats().receive(heartbeat);
     if (known.isEmpty()) {
-      return; // unknown greeting version; our next heartbeat makes the peer resend it
+      return; // we lack the peer's greeting; our next heartbeat makes the peer resend it
     }
     Greeting greeting = known.get();
     boolean wasHeard = isHeard(peer);
@@ -372,15 +364,15 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     return ClusterAgreement.otherCluster(greeting.agreement(), agreement())
         .map(
             fact ->
-                ("%s %s. The two share no messages and no lookups, and cannot be merged. Stop one of"
-                        + " them, and keep its data directories until its messages are consumed")
+                ("%s %s. The two share no messages and no lookups, and cannot be merged."
+                        + " Stop one of them, and keep its data directories"
+                        + " until its messages are consumed")
                     .formatted(describe(greeting), fact));
   }
 
   /**
-   * Whether the peer is reachable and known to be in this node's cluster. False if either node has
-   * not learned its cluster ID yet, because it could gossip one cluster's lookup registry into
-   * another.
+   * Whether the peer is reachable and known to be in this node's cluster. False until both nodes
+   * know their cluster ID, so that the lookup registries of two clusters are never merged.
    */
   private boolean isInSameCluster(Peer peer) {
     return isReachable(peer)
@@ -390,9 +382,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   /**
-   * Sends a probe over the data connection. Messages sent directly to this actor use the heartbeat
-   * connection, so the probe uses an actor selection, which Akka addresses to the root actor
-   * instead.
+   * Sends a probe over the data connection. This needs an actor selection, because Akka would send
+   * a message for the peer's actor reference over the heartbeat connection.
    */
   private void probe(String address) {
     getContext()
@@ -402,10 +393,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         .tell(new DataProbe(setup.self().address()), akka.actor.ActorRef.noSender());
   }
 
-  /**
-   * Rejects a peer whose settings differ. A joining node aborts its startup; a running node
-   * continues without the peer.
-   */
+  /** Rejects a peer whose settings differ. If this node is still starting, its startup fails. */
   private void reject(Peer peer, Greeting greeting, String differences) {
     boolean isNews = peer.rejected(greeting, now);
     boolean isStarting =
@@ -413,9 +401,11 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             .agreed()
             .completeExceptionally(
                 new IllegalStateException(
-                    "this node's settings differ from the cluster's: " + differences + " there"));
+                    "this node's settings differ from the cluster's: " + differences));
     if (isNews && !isStarting) {
-      LOG.warn(REJECTED, differences);
+      LOG.warn(
+          "Rejected a node that tried to join the cluster because its settings differ: {}",
+          differences);
     }
   }
 
@@ -459,7 +449,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             .toList();
     if (!silent.isEmpty()) {
       LOG.warn(
-          "Running without some of the seeds; will join them when they are reachable:" + " {}",
+          "Running without some of the seeds; will join them when they are reachable: {}",
           noResponseFrom(silent, setup.settings().cluster()));
     }
   }
@@ -507,7 +497,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
     if (peer != null && (peer.isMember() || !peer.isSeed())) {
       LOG.info(
-          "Forgot the node at {}: it was removed from the cluster, or has a new address",
+          "Dropped {} from the member list: the node was removed, or has a new address",
           ClusterView.endpoint(address));
       remove(address);
     }
@@ -543,10 +533,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  /**
-   * Runs the gossip rules. Returns whether this node has joined the gossip or its members have
-   * changed, because other nodes may be waiting for that news.
-   */
+  /** Runs the gossip rules. Returns whether this node has joined or the members have changed. */
   private boolean stepGossip() {
     GossipRules.Status before = setup.gossip().status();
     if (peers.isEmpty() && before.equals(GossipRules.Status.STOPPED)) {
@@ -587,10 +574,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     setup.warnings().accept(warnings);
   }
 
-  /**
-   * Contacts the nodes that the replicated store has registered as members. Unregistered nodes are
-   * forgotten once their heartbeats stop.
-   */
+  /** Adds the replicated store's members as peers, and removes non-members that stop responding. */
   private void followStore() {
     registered = setup.registered().get().stream().map(this::address).collect(Collectors.toSet());
     registered.forEach(address -> add(address, false, null));
@@ -626,10 +610,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
                     && peer.isSilentFor(UNCONFIRMED_ADDRESS_TTL, now));
   }
 
-  /**
-   * Notifies the other nodes that this node has left its former address. Otherwise, they would list
-   * it twice and send consumers to the stale address until it times out, which takes minutes.
-   */
+  /** Tells the other nodes to drop this node's old address, so that lookups do not return it. */
   private void leaveFormerAddress() {
     if (now < MOVING.toNanos()) {
       former.ifPresent(address -> forgetEverywhere(new Forget(address)));
@@ -720,36 +701,21 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     return "Node " + (name.isEmpty() ? endpoint : name + " (" + endpoint + ")");
   }
 
-  /**
-   * Passes the list of nodes to the lookup registry and {@code /cluster}, and saves it to disk for
-   * this node's next run.
-   */
+  /** Passes the list of nodes to the lookup registry and {@code /cluster}, and saves it to disk. */
   private void publish() {
     Set<NodeId> present = new HashSet<>(Set.of(setup.self()));
     Set<NodeId> reachable = new HashSet<>(present);
     List<Member> nodes = new ArrayList<>();
-    Map<Endpoint, ClusterView.NodeProfile> toRemember = new HashMap<>();
     peers.forEach(
         (address, peer) -> {
-          boolean isPresent = isPresent(address, peer);
-          if (isPresent && isRegistered(address)) {
+          if (isPresent(address, peer) && isRegistered(address)) {
             present.add(peer.greeting().from());
           }
           if (isReachable(peer) && isRegistered(address)) {
             reachable.add(peer.greeting().from());
           }
           if (peer.isMember()) {
-            String endpoint = ClusterView.endpoint(address);
-            String version = peer.isKnown() ? peer.greeting().version() : "";
-            nodes.add(
-                new Member(
-                    endpoint,
-                    version,
-                    peer.profile(),
-                    isReachable(peer),
-                    !isPresent,
-                    peer.hasLeft()));
-            toRemember.put(Endpoint.parse(endpoint), peer.profile().withoutLoad());
+            nodes.add(member(address, peer));
           }
           logReachability(address, peer);
         });
@@ -757,6 +723,23 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     setup.areOthersSettled().set(heard().stream().noneMatch(Greeting::isUnsettled));
     setup.lookup().members(present, reachable);
     setup.publish().accept(nodes);
+    remember(nodes);
+  }
+
+  private Member member(String address, Peer peer) {
+    return new Member(
+        ClusterView.endpoint(address),
+        peer.isKnown() ? peer.greeting().version() : "",
+        peer.profile(),
+        isReachable(peer),
+        !isPresent(address, peer),
+        peer.hasLeft());
+  }
+
+  private void remember(List<Member> nodes) {
+    Map<Endpoint, ClusterView.NodeProfile> toRemember = new HashMap<>();
+    nodes.forEach(
+        node -> toRemember.put(Endpoint.parse(node.endpoint()), node.profile().withoutLoad()));
     if (!toRemember.equals(remembered)) {
       remembered = toRemember;
       written = // asynchronous, so that a stalled disk cannot stop heartbeats

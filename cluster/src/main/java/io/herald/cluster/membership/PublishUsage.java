@@ -20,9 +20,8 @@ public record PublishUsage(
     boolean isLimited,
     double competitors) {
 
-  /** Supplies and consumes usage. Its methods are called for each heartbeat and must not block. */
+  /** Exchanges usage with other nodes. It is called for each heartbeat and must not block. */
   public interface Exchange {
-    /** This node's recent usage. */
     List<PublishUsage> own();
 
     /** Replaces the usage of another node. */

@@ -7,8 +7,7 @@ import java.util.TreeSet;
 import java.util.function.IntFunction;
 
 /**
- * What {@code herald cluster recover} has done, or would do in a dry run. Addresses are cluster
- * addresses.
+ * What {@code herald cluster recover} has done, or would do in a dry run.
  *
  * @param groups the groups without a quorum; never empty
  * @param remainingNodes the number of nodes that can store replicas. A recovered group serves
@@ -16,8 +15,8 @@ import java.util.function.IntFunction;
  */
 public record RecoveryReport(List<Group> groups, int remainingNodes) {
   /**
-   * Returns a copy in which each group also lists the topics that {@code known} returns for its
-   * number, because the group's surviving replica may lack some of its topics.
+   * Adds the topics that {@code known} lists for each group, since a surviving replica may lack
+   * some.
    */
   public RecoveryReport withTopics(IntFunction<List<String>> known) {
     List<Group> merged = new ArrayList<>();

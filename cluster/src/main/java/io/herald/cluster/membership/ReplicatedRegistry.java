@@ -16,6 +16,6 @@ public interface ReplicatedRegistry {
   /** Checksums of fixed ranges of the registry, which show whether two nodes have converged. */
   List<Long> checksums();
 
-  /** Sets the nodes whose producers are listed; {@code serving} is the reachable subset. */
+  /** Sets the cluster's members. {@code serving} is the reachable subset of {@code present}. */
   void members(Set<NodeId> present, Set<NodeId> serving);
 }

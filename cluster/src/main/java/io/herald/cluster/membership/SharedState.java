@@ -5,15 +5,12 @@ import io.herald.config.Endpoint;
 import java.util.Map;
 import java.util.Optional;
 
-/** What the nodes of a shared store compare in their heartbeats. No method may block. */
+/** The state that nodes with a shared store compare through heartbeats. No method may block. */
 public interface SharedState {
   /** The empty state of independent nodes, which share no store. */
   SharedState NONE = new SharedState() {};
 
-  /**
-   * With the replicated store, the cluster's ID, or an empty string until this node has learned it.
-   * With the other stores, an empty Optional.
-   */
+  /** The replicated store's cluster ID, which is "" until it is known. Absent with other stores. */
   default Optional<String> clusterId() {
     return Optional.empty();
   }
@@ -22,6 +19,6 @@ public interface SharedState {
     return Optional.empty();
   }
 
-  /** Called periodically with the settings of the other nodes of this cluster that respond. */
+  /** Called periodically with the settings of all other reachable nodes of this cluster. */
   default void received(Map<Endpoint, DataSettings> others) {}
 }

@@ -26,17 +26,15 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * The actors that must run for a node's entire lifetime. If one fails to handle a message, it keeps
- * its state and continues with the next message. {@link #checkHealth} checks whether all of them
- * are still responsive.
+ * its state and continues with the next message.
  */
 public final class NodeActors implements Extension {
   /** The dispatcher for actors that a busy event loop must not delay. */
   public static final String DISPATCHER = "herald.cluster-dispatcher";
 
-  /** How long an actor may take to respond to a health check. */
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-  /** How long a result is cached, so that frequent checks are cheap. */
+  /** How long the result of a health check is cached. */
   private static final Duration FRESH = Duration.ofMillis(100);
 
   private static final ExtensionId<NodeActors> ID =
@@ -70,7 +68,7 @@ public final class NodeActors implements Extension {
     return ActorRefResolver.get(system).resolveActorRef(node + "/system/" + name);
   }
 
-  /** The Akka address of the node with this cluster address; {@code self} is this node's. */
+  /** Converts a cluster address to an Akka address. {@code self} is this node's Akka address. */
   public static Address address(Address self, Endpoint node) {
     String host = node.host().indexOf(':') < 0 ? node.host() : "[" + node.host() + "]";
     return new Address(self.protocol(), self.system(), host, node.port());
@@ -92,9 +90,7 @@ public final class NodeActors implements Extension {
     return Behaviors.intercept(Survival::new, behavior);
   }
 
-  /**
-   * Completes within seconds with a description of an unresponsive actor, or empty if all respond.
-   */
+  /** Pings the monitored actors. Returns an error message if one does not respond in time. */
   public synchronized CompletionStage<Optional<String>> checkHealth() {
     long now = NodeClock.monotonicNanos();
     if (newest.isDone() && now - askedAt >= FRESH.toNanos()) {

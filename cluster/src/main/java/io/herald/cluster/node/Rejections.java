@@ -28,9 +28,7 @@ public final class Rejections {
   /** Maximum number of series with a topic label. Beyond it, rejections are counted without one. */
   static final int SERIES_MAX = 2000;
 
-  /**
-   * Maximum number of series for nonexistent topics, so made-up names cannot crowd out real ones.
-   */
+  /** Maximum number of series for nonexistent topics, which must not crowd out real ones. */
   static final int UNKNOWN_SERIES_MAX = 100;
 
   /** How long a series with a topic label is retained after its last rejection. */
@@ -43,14 +41,12 @@ public final class Rejections {
   private static final int TEXT_LENGTH_MAX = 500;
 
   /**
-   * Matches an "invalid command" error whose quoted input must not be logged. If an AUTH command
-   * has the wrong length, the rest of the secret is parsed as a command and would appear in that
-   * error.
+   * Matches the client input in an "invalid command" error, so that it can be omitted from the log.
+   * After an AUTH with the wrong length, that input is the rest of the secret.
    */
   private static final Pattern UNKNOWN_INPUT =
       Pattern.compile("(?s)(invalid command )(?![A-Z_]{0,12}$).*");
 
-  /** Where a request has arrived. */
   public enum Port {
     TCP,
     HTTP,
@@ -112,9 +108,7 @@ public final class Rejections {
     this(topic -> false, NodeClock::monotonicNanos);
   }
 
-  /**
-   * Creates the counters of a node. {@code exists} must not block, and {@code nanos} is monotonic.
-   */
+  /** {@code exists} must not block, and {@code nanos} is a monotonic clock. */
   public Rejections(Predicate<TopicName> exists, LongSupplier nanos) {
     this.exists = exists;
     this.nanos = nanos;

@@ -1,4 +1,2 @@
-/**
- * A node's identity, the actors that run for its entire lifetime, and the messages between nodes.
- */
+/** A node's identity, its long-lived actors, and the messages between nodes. */
 package io.herald.cluster.node;

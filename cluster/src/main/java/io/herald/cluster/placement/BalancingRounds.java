@@ -14,9 +14,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Collects the nodes' load reports for each round, and applies the {@link PlacementRule} to the
- * nodes that also reported in the previous round and whose reports match the current leaders. A
- * silent node or a leaderless shard delays balancing by only one round. Not thread-safe.
+ * Collects the nodes' load reports for each round, and applies the {@link PlacementRule}. A node
+ * takes part only if it also reported in the previous round, and if it reported exactly the shards
+ * that it now leads. An unresponsive node or a leaderless shard delays balancing by only one round.
+ * Not thread-safe.
  */
 final class BalancingRounds {
   private final IntFunction<Limits> limitsByShardCount;
@@ -43,30 +44,22 @@ final class BalancingRounds {
     this.countsEmptyShards = countsEmptyShards;
   }
 
-  /**
-   * Records a node's load report. {@code candidates} maps each shard that the node leads to the
-   * nodes that could lead it.
-   */
+  /** Records a node's report. {@code candidates} has the possible leaders of each of its shards. */
   void report(String node, Map<Integer, Double> shardLoads, Map<Integer, List<String>> candidates) {
     measured.putAll(shardLoads);
     reports.put(node, candidates);
   }
 
-  /**
-   * Ends a round.
-   *
-   * @param leaders the leader of each shard, indexed by shard
-   * @param mayMove whether shards may be moved; if not, only the loads are updated
-   */
+  /** Ends a round, given each shard's leader. Unless {@code mayMove}, it only updates the loads. */
   Decision end(List<Optional<String>> leaders, boolean mayMove) {
-    if (limits == null || limits.shardCount() != leaders.size()) { // a split invalidates the loads
+    if (limits == null || limits.shardCount() != leaders.size()) { // first round, or shards split
       limits = limitsByShardCount.apply(leaders.size());
       rule = new PlacementRule(limits);
       loads = new ShardLoads();
     }
     loads.observe(measured);
     long leaderless = leaders.stream().filter(Optional::isEmpty).count();
-    // Skip one round after a node joins or leaves, because the store then moves shards itself.
+    // Skip one round after a node joins or leaves, because the store is already moving shards.
     boolean mustWait =
         !hasWaited && (!reports.keySet().equals(nodesBefore) || leaderless > leaderlessBefore);
     Decision decision = mayMove && !mustWait ? decide(leaders) : new Decision(List.of(), Map.of());

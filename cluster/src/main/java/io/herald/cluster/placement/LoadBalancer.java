@@ -39,7 +39,6 @@ import org.slf4j.LoggerFactory;
  * <p>The balancer has no durable state, and a lost message only postpones a move.
  */
 public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.Command> {
-  /** Messages from the balancers of all nodes, and this one's timers. */
   public sealed interface Command {}
 
   /**
@@ -52,16 +51,12 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
       implements Command, NodeMessage {}
 
   /**
-   * Asks the leader of a shard to transfer it, unless the shard's leader epoch has changed.
-   *
-   * @param next further transfers to request, in order, if this one succeeds
+   * Asks a shard's leader to transfer the shard, unless the leader epoch has changed. If the
+   * transfer succeeds, that node then requests the transfers in {@code next}.
    */
   record TransferShard(int shard, long epoch, String to, Optional<List<Transfer>> next)
       implements Command, NodeMessage {}
 
-  /**
-   * One shard move in a sequence, in which each move starts after the previous one has succeeded.
-   */
   record Transfer(int shard, long epoch, String from, String to) {}
 
   /** The outcome of a transfer; {@code failure} is null if the shard has moved. */
@@ -246,8 +241,9 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
         moves.stream()
             .flatMap(move -> Stream.of(move.from(), move.to()))
             .distinct()
-            .map(node -> node + " has " + Math.round(decision.nodeLoads().get(node)) + "/s")
+            .map(
+                node -> node + " has " + Math.round(decision.nodeLoads().get(node)) + " messages/s")
             .collect(joining(", "));
-    return "moving shards of partitions: " + moving + ", because " + uneven;
+    return "rebalancing shards: " + moving + ", because " + uneven;
   }
 }

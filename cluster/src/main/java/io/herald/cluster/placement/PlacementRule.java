@@ -45,7 +45,7 @@ import java.util.function.Predicate;
 public final class PlacementRule {
   private static final double GAIN_PER_LOAD_MIN = 0.25;
 
-  /** The backoff before a failed move is retried. Each second here represents one round. */
+  /** The backoff before a failed move is retried. Each second stands for one balancing round. */
   private static final Backoff RETRY = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(64));
 
   private record Destination(int shard, String node) {}
@@ -57,7 +57,7 @@ public final class PlacementRule {
   private final Limits limits;
   private final Map<Integer, Cooldown> cooldowns = new HashMap<>(); // by shard
   private final Map<Destination, Failure> failures = new HashMap<>();
-  private List<List<Move>> planned = List.of(); // in the last round
+  private List<List<Move>> planned = List.of(); // the moves of the previous round
   private long round;
 
   public PlacementRule(Limits limits) {
@@ -144,10 +144,7 @@ public final class PlacementRule {
       significantGain = Math.max(limits.idleLoad(), tolerated / Math.max(1, shards)) / 2;
     }
 
-    /**
-     * Finds the chain of moves that best reduces a node's load. Nodes are tried from the most
-     * loaded down, until one has a chain that is worth the interruption.
-     */
+    /** Finds the best worthwhile chain of moves, trying the most loaded nodes first. */
     Optional<Chain> relieve() {
       double least = shares.values().stream().mapToDouble(share -> share.load).min().orElse(0);
       return search(
@@ -157,9 +154,7 @@ public final class PlacementRule {
           Comparator.comparingDouble(Chain::gain).thenComparingInt(this::separation));
     }
 
-    /**
-     * Finds a chain of moves that gives a shard to an empty node, preferring lightly loaded shards.
-     */
+    /** Finds a chain of moves that gives a shard to an empty node, preferring small loads. */
     Optional<Chain> fill() {
       boolean isAnyEmpty = shares.values().stream().anyMatch(share -> share.shards.isEmpty());
       return search(
@@ -182,8 +177,9 @@ public final class PlacementRule {
     }
 
     /**
-     * Finds the shortest acceptable chains from a node by breadth-first search. Each node is
-     * expanded only once, using the least loaded shard that can move to it.
+     * Finds the shortest acceptable chains of moves from a node, by breadth-first search. If
+     * several shards can move to the same node, the search continues only with the least loaded
+     * shard.
      */
     private List<Chain> shortestChains(
         NodeShare first, Predicate<Step> mayTake, Predicate<Chain> mayEnd) {
@@ -237,7 +233,7 @@ public final class PlacementRule {
       return failure != null && round < failure.retryRound();
     }
 
-    /** Whether the shard moved too recently to move again, and has not failed over since then. */
+    /** Whether the shard is in its cooldown after a move. A failover ends the cooldown. */
     private boolean isResting(Step step) {
       Cooldown cooldown = cooldowns.get(step.shard());
       return cooldown != null
@@ -274,21 +270,13 @@ public final class PlacementRule {
     }
   }
 
-  /**
-   * One step in a chain of moves: a shard leaves the node {@code from}.
-   *
-   * @param before the earlier moves, which bring another shard to {@code from}; null in the first
-   *     step
-   */
+  /** One move of a shard off {@code from}. {@code before} has the earlier moves, or is null. */
   private record Step(Chain before, NodeShare from, int shard, double load) {
     double heaviest() {
       return before == null ? load : Math.max(load, before.last().heaviest());
     }
 
-    /**
-     * How much the moves up to this step lower the highest load among the nodes involved, not
-     * counting the node that receives this step's shard.
-     */
+    /** How much the moves so far lower the highest node load, ignoring where this shard goes. */
     double gainMax() {
       return before == null ? load : Math.min(before.last().gainMax(), before.headroom() + load);
     }
@@ -306,9 +294,8 @@ public final class PlacementRule {
   }
 
   /**
-   * The distance from this shard's number to the nearest other shard number on the node, with
-   * wraparound. Adjacent shards contain partitions of the same topic and should be on different
-   * nodes.
+   * How far this shard's number is from that of any other shard on the node, with wraparound. A
+   * topic's partitions are in consecutive shards, which should be on different nodes.
    */
   private int distance(NodeShare share, int shard) {
     int shardCount = limits.shardCount();

@@ -19,11 +19,7 @@ public final class ShardLoads {
 
   private final Map<Integer, Known> known = new HashMap<>();
 
-  /**
-   * Updates the loads after a round.
-   *
-   * @param reports the shard loads as reported by the nodes
-   */
+  /** Updates the averages with the load that was reported for each shard in this round. */
   public void observe(Map<Integer, Double> reports) {
     known.replaceAll((shard, before) -> new Known(before.load(), before.silentRounds() + 1));
     reports.forEach(
@@ -35,7 +31,6 @@ public final class ShardLoads {
     known.values().removeIf(each -> each.silentRounds() > SILENT_ROUNDS_MAX);
   }
 
-  /** The shards that have partitions. */
   public Set<Integer> shards() {
     return Set.copyOf(known.keySet());
   }

@@ -40,9 +40,9 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   }
 
   /** Maximum number of concurrent background requests, divided among the shards. */
-  private static final int SLOTS = 48;
+  private static final int CONCURRENCY_MAX = 48;
 
-  private static final int SLOTS_PER_SHARD_MIN = 2;
+  private static final int CONCURRENCY_PER_SHARD_MIN = 2;
 
   private final TimerScheduler<Command> timers;
   private final Leadership leadership;
@@ -51,10 +51,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
   private final ActorRef<ShardHost.Accepted> replies;
   private final Map<Integer, LocatorQueue> queues = new HashMap<>(); // by shard
 
-  /**
-   * The queue that contains each request. This is recorded because, after a shard split, a
-   * request's key may map to a different shard's queue.
-   */
+  /** The queue that each request is in. After a shard split, its key may map to another queue. */
   private final Map<Request, LocatorQueue> placed = new HashMap<>();
 
   private Locator(
@@ -72,13 +69,7 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
     this.replies = context.messageAdapter(ShardHost.Accepted.class, Accepted::new);
   }
 
-  /**
-   * Creates the actor.
-   *
-   * @param host this node's shard host
-   * @param silentShards a thread-safe set, in which the actor keeps the shards that have not
-   *     responded to its requests for 15 s
-   */
+  /** {@code silentShards} is a thread-safe set, to which the actor adds unresponsive shards. */
   public static Behavior<Command> create(
       Leadership leadership, ActorRef<ShardHost.Command> host, Set<Integer> silentShards) {
     return Behaviors.setup(
@@ -127,11 +118,17 @@ public final class Locator extends AbstractOnMessageBehavior<Locator.Command> {
         shard,
         any ->
             new LocatorQueue(
-                Math.max(SLOTS_PER_SHARD_MIN, SLOTS / Math.max(1, leadership.shards()))));
+                Math.max(
+                    CONCURRENCY_PER_SHARD_MIN,
+                    CONCURRENCY_MAX / Math.max(1, leadership.shards()))));
   }
 
   private void send(int shard, LocatorQueue queue) {
-    var unused = queue.isLeaderSilent() ? silentShards.add(shard) : silentShards.remove(shard);
+    if (queue.isLeaderSilent()) {
+      silentShards.add(shard);
+    } else {
+      silentShards.remove(shard);
+    }
     if (queue.isEmpty()) {
       return;
     }

@@ -1,6 +1,7 @@
 package io.herald.cluster.routing;
 
 import io.herald.cluster.routing.ShardHost.Request;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.Comparator;
@@ -17,35 +18,28 @@ import java.util.TreeSet;
  * Decides which requests the {@link Locator} sends to one shard, and when. Not thread-safe.
  *
  * <pre>
- * queued ──free slot──► in the batch ──leader accepts it──► awaited ──answer──► (removed)
- *                            ▲                                 │
- *                            └─────────────backoff─────────────┘
+ * queued ──below limit──► in the batch ──leader accepts it──► awaited ──answer──► (removed)
+ *                              ▲                                 │
+ *                              └─────────────backoff─────────────┘
  * </pre>
  *
- * <p>Only one batch is outstanding, so a silent leader gets no new work. A request occupies a slot
- * until it is answered, so a busy leader gets new requests only as it completes earlier ones. Each
- * priority has its own slots. Time is counted in ticks, so a pause of this node causes no retries.
+ * <p>Only one batch is outstanding, so a silent leader gets no new work. Each priority has a limit
+ * on unanswered requests, so a busy leader gets new ones only as it completes earlier ones. Time is
+ * counted in ticks, so a pause of this node causes no retries.
  */
 final class LocatorQueue {
   static final Duration TICK = Duration.ofMillis(100);
 
-  /**
-   * Ticks after which a request that the leader has accepted but not answered stops counting toward
-   * the concurrency limit, so that it cannot block the shard's other requests.
-   */
-  static final int SLOT_TICKS = 10;
+  /** An unanswered request counts toward the concurrency limit for this many ticks at most. */
+  static final int COUNTED_TICKS = 10;
 
   /**
-   * The largest factor by which {@code SLOT_TICKS} is extended for background requests. It is
-   * extended when many requests are overdue, which indicates that the leader is overloaded.
+   * If the leader is overloaded, COUNTED_TICKS grows by up to this factor for background requests.
    */
   private static final int SLOWDOWN_MAX = 5;
 
   /** The concurrency limit for urgent requests, as a multiple of that for background requests. */
   static final int URGENT_FACTOR = 4;
-
-  /** A leader that accepts no batch for this long is unreachable. A failover takes less time. */
-  static final Duration SILENCE_MAX = Duration.ofSeconds(15);
 
   private static final Backoff BATCH_BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
@@ -63,7 +57,7 @@ final class LocatorQueue {
     final Lane lane;
     int retries;
     long dueTick;
-    long slotEndTick;
+    long countedUntilTick;
 
     Entry(Request request, long number, Lane lane) {
       this.lane = lane;
@@ -74,13 +68,11 @@ final class LocatorQueue {
 
   /** The requests of one priority. */
   private static final class Lane {
-    final int slots;
+    final int concurrencyMax;
     final Backoff backoff;
-    final Set<Entry> holding = new HashSet<>();
+    final Set<Entry> counted = new HashSet<>();
 
-    /**
-     * Unsent requests. Partitions precede topics, so that topics already being opened finish first.
-     */
+    /** Unsent requests. Partitions come first, so that half-opened topics finish opening sooner. */
     final NavigableSet<Entry> queued =
         new TreeSet<>(
             Comparator.comparing((Entry entry) -> entry.request.key().isTopic())
@@ -91,8 +83,8 @@ final class LocatorQueue {
             Comparator.comparingLong((Entry entry) -> entry.dueTick)
                 .thenComparingLong(entry -> entry.number));
 
-    Lane(int slots, Backoff backoff) {
-      this.slots = slots;
+    Lane(int concurrencyMax, Backoff backoff) {
+      this.concurrencyMax = concurrencyMax;
       this.backoff = backoff;
     }
   }
@@ -108,10 +100,9 @@ final class LocatorQueue {
   private long batchDueTick;
   private int batchRetries;
 
-  /** Creates a queue that allows {@code slots} concurrent background requests; at least 1. */
-  LocatorQueue(int slots) {
-    this.urgent = new Lane(URGENT_FACTOR * slots, URGENT_BACKOFF);
-    this.background = new Lane(slots, BACKGROUND_BACKOFF);
+  LocatorQueue(int concurrencyMax) {
+    this.urgent = new Lane(URGENT_FACTOR * concurrencyMax, URGENT_BACKOFF);
+    this.background = new Lane(concurrencyMax, BACKGROUND_BACKOFF);
   }
 
   /** Adds a request, or raises its priority. */
@@ -126,14 +117,13 @@ final class LocatorQueue {
     }
   }
 
-  /** Removes a request that was answered or is no longer needed, if it is here. */
   void remove(Request request) {
     Entry entry = entries.remove(request);
     if (entry != null) {
       batch.remove(entry);
       entry.lane.queued.remove(entry);
       entry.lane.awaited.remove(entry);
-      entry.lane.holding.remove(entry);
+      entry.lane.counted.remove(entry);
     }
   }
 
@@ -154,14 +144,13 @@ final class LocatorQueue {
     return batchNumber;
   }
 
-  /** Notes that the leader has accepted a batch. */
   void accepted(long number) {
     if (number == batchNumber) {
-      int overdue = Math.max(0, background.awaited.size() - background.holding.size());
-      long slowdown = Math.min(SLOWDOWN_MAX, 1 + overdue / background.slots);
+      int overdue = Math.max(0, background.awaited.size() - background.counted.size());
+      long slowdown = Math.min(SLOWDOWN_MAX, 1 + overdue / background.concurrencyMax);
       for (Entry entry : batch) {
-        long ticks = SLOT_TICKS * (entry.lane == urgent ? 1 : slowdown);
-        entry.slotEndTick = Math.min(entry.slotEndTick, now + ticks);
+        long ticks = COUNTED_TICKS * (entry.lane == urgent ? 1 : slowdown);
+        entry.countedUntilTick = Math.min(entry.countedUntilTick, now + ticks);
         entry.dueTick = after(entry.lane.backoff, entry.retries++);
         entry.lane.awaited.add(entry);
       }
@@ -169,9 +158,9 @@ final class LocatorQueue {
     }
   }
 
-  /** Whether the leader has not accepted the current batch for {@link #SILENCE_MAX}. */
+  /** Whether the leader has not accepted the current batch for {@link Timeouts#LEADER_WAIT}. */
   boolean isLeaderSilent() {
-    return !batch.isEmpty() && now - batchSinceTick >= SILENCE_MAX.dividedBy(TICK);
+    return !batch.isEmpty() && now - batchSinceTick >= Timeouts.LEADER_WAIT.dividedBy(TICK);
   }
 
   void tick() {
@@ -193,28 +182,23 @@ final class LocatorQueue {
     return batch.stream().map(entry -> entry.request).toList();
   }
 
-  /**
-   * Adds new requests to the batch up to the lane's concurrency limit, and then the retries that
-   * are due. Retries do not count toward the limit, because they cause no new work for the leader.
-   */
+  /** Adds new requests to the batch, up to the concurrency limit, and then the due retries. */
   private void fill(Lane lane) {
-    lane.holding.removeIf(entry -> entry.slotEndTick <= now);
-    while (lane.holding.size() < lane.slots && !lane.queued.isEmpty()) {
+    lane.counted.removeIf(entry -> entry.countedUntilTick <= now);
+    while (lane.counted.size() < lane.concurrencyMax && !lane.queued.isEmpty()) {
       Entry next = lane.queued.pollFirst();
-      next.slotEndTick = Long.MAX_VALUE;
-      lane.holding.add(next);
+      next.countedUntilTick = Long.MAX_VALUE;
+      lane.counted.add(next);
       batch.add(next);
     }
     for (int n = 0;
-        n < lane.slots && !lane.awaited.isEmpty() && lane.awaited.first().dueTick <= now;
+        n < lane.concurrencyMax && !lane.awaited.isEmpty() && lane.awaited.first().dueTick <= now;
         n++) {
       batch.add(lane.awaited.pollFirst());
     }
   }
 
-  /**
-   * The tick of the next retry. There is no jitter, so that requests sent together retry together.
-   */
+  /** The tick of the next retry. There is no jitter, so that requests stay batched when retried. */
   private long after(Backoff backoff, int retries) {
     return now + backoff.exactDelay(retries).toMillis() / TICK.toMillis();
   }

@@ -4,10 +4,12 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Counts the messages that one end of a subscription has sent and received. Its balance is sent
- * minus received, plus a hash that has the opposite sign at the other end. The two balances add up
- * to zero, unless a message is lost or in transit, or one end is missing. {@link RemoteWatch} can
- * therefore check all subscriptions between two nodes with a single sum. Thread-safe.
+ * Counts the actor messages that one end of a subscription has sent and received. Thread-safe.
+ *
+ * <p>Each end has a balance: messages sent minus messages received. The consumer's end adds a hash
+ * of the subscription, and the channel's end subtracts the same hash. The two balances add up to
+ * zero, unless a message is lost or in transit, or one end is missing. {@link RemoteWatch} can
+ * therefore check all subscriptions between two nodes with a single sum.
  */
 public final class MessageCounts {
   private final long base;
@@ -49,7 +51,7 @@ public final class MessageCounts {
     return received.get();
   }
 
-  /** Marks this end of the subscription as gone, so that it no longer balances the other end. */
+  /** Marks this end of the subscription as gone, so that the next comparison finds a mismatch. */
   public void close() {
     isClosed = true;
   }

@@ -60,10 +60,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   private record Notice(
       Runnable stopped, Runnable silent, LongSupplier balance, Runnable unbalanced) {}
 
-  /**
-   * Sends the collected actor paths to other nodes. This actor sends it to itself, so that the
-   * commands already in its mailbox are handled first and end up in the same batch.
-   */
+  /** Sent by this actor to itself, to batch the commands that are already in its mailbox. */
   private enum Flush implements Command {
     INSTANCE
   }
@@ -138,8 +135,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   /**
    * Starts this node's actor, off the event loops so that a busy broker does not delay it.
    *
-   * @param timeout the grace period after the first watch on a node, in which heartbeats may not
-   *     have reached that node yet
+   * @param timeout the grace period for each remote node. For this long after one of its actors is
+   *     first watched, the node is not reported as unreachable
    */
   public static void start(ActorSystem<?> system, Duration timeout) {
     Behavior<Command> behavior =
@@ -149,17 +146,13 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
         system, behavior, NAME, Props.empty().withDispatcherFromConfig(NodeActors.DISPATCHER));
   }
 
-  /**
-   * Sets the supplier of the reachable nodes; call this after {@link #start}. Until then, all nodes
-   * count as reachable.
-   */
+  /** Sets the supplier of the reachable nodes. Until then, all nodes count as reachable. */
   public static void useHeartbeats(ActorSystem<?> system, Supplier<List<Address>> reachable) {
     on(system, system.address().toString()).tell(new UseHeartbeats(reachable));
   }
 
   /**
-   * Like {@link ActorContext#watchWith}, for an actor on any node. If it is on another node, the
-   * notice is also sent when that node stops responding.
+   * Sends {@code notice} to the caller when {@code target} stops or its node becomes unreachable.
    */
   public static <T> void watchWith(ActorContext<T> context, ActorRef<?> target, T notice) {
     watchWith(context, target, notice, notice);
@@ -177,7 +170,8 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
   }
 
   /**
-   * Watches the other end of a subscription, which must watch this end in the same way.
+   * Watches the actor at the other end of a subscription. That actor must watch the caller in the
+   * same way.
    *
    * @param unbalanced runs on another thread, at most every 5 s, while any subscription between the
    *     two nodes has messages that are lost or in transit
@@ -203,7 +197,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     }
   }
 
-  /** Ends a watch. The notice for an actor on another node may already be on its way. */
+  /** Ends a watch. If the target is remote, the caller may still be told that it has stopped. */
   public static void unwatch(ActorContext<?> context, ActorRef<?> target) {
     if (isLocal(target)) {
       context.unwatch(target);
@@ -213,7 +207,6 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     }
   }
 
-  /** Whether an actor is on this node. */
   public static boolean isLocal(ActorRef<?> actor) {
     return actor.path().address().hasLocalScope();
   }
@@ -273,9 +266,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
                 sendAll(node, from.unsent, paths -> new Stopped(self, from.session, paths)));
   }
 
-  /**
-   * Sends the actor paths to a node in batches and clears the list. Returns the number of batches.
-   */
+  /** Sends the actor paths in batches, clears the list, and returns the number of batches. */
   private int sendAll(String node, List<String> paths, Function<List<String>, Command> message) {
     int count = 0;
     for (int from = 0; from < paths.size(); from += PATHS_PER_MESSAGE) {
@@ -301,10 +292,7 @@ public final class RemoteWatch extends AbstractOnMessageBehavior<RemoteWatch.Com
     }
   }
 
-  /**
-   * Removes a watch locally. The other node need not be told, because it stores only one path per
-   * watched actor, and only until that actor stops.
-   */
+  /** Removes a watch. The other node is not told; it forgets the watch when the actor stops. */
   private void onRemove(Remove remove) {
     Outgoing to = outgoing.get(remove.target().path().address().toString());
     if (to != null) {

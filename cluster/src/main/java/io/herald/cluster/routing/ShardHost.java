@@ -19,6 +19,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
@@ -64,23 +65,13 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private static final Duration BACKOFF_RESET = Duration.ofSeconds(20);
 
   /**
-   * Maximum number of commands that this node buffers; any more are rejected. They may all be
-   * forwarded at once after an election, so they must fit into the outbound queue of Akka remoting
-   * (Artery).
+   * Maximum number of commands that this node buffers; any more are rejected. They must fit into
+   * the outbound queue of Akka remoting, because an election can cause all of them to be forwarded.
    */
   public static final int WAITING_MAX = 10_000;
 
-  /**
-   * Each topic, partition and shard may queue this many commands even when {@code WAITING_MAX} is
-   * reached, so that a stuck one cannot block the others.
-   */
+  /** Each queue accepts this many commands even if the node-wide {@code WAITING_MAX} is reached. */
   private static final int WAITING_MIN = 16;
-
-  /**
-   * How long a command may wait. This is longer than a failover, but shorter than request timeouts,
-   * so that callers get the reason for the rejection instead of a timeout.
-   */
-  private static final Duration WAIT_MAX = Duration.ofSeconds(15);
 
   /** How long a command may wait while the store is known to be unavailable to this node. */
   private static final Duration WAIT_MAX_WITHOUT_STORE = Duration.ofSeconds(3);
@@ -90,9 +81,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private static final Duration TICK = Duration.ofMillis(250);
 
-  /**
-   * Creates the topic and partition actors (entities), and handles their specific command types.
-   */
+  /** Creates the topic and partition actors (entities), and knows their command types. */
   public interface Entities {
     Behavior<Object> create(TopicOrPartition key, LeaderEpoch leaderEpoch);
 
@@ -101,10 +90,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     /** The command that makes an entity flush its state and stop. */
     Object stopCommand(TopicOrPartition key);
 
-    /**
-     * Called when topics or partitions have moved to another node. The predicate identifies them,
-     * and is valid only during the call.
-     */
+    /** Reports which topics or partitions have moved away. Use the predicate only in this call. */
     void released(Predicate<TopicOrPartition> isElsewhere);
 
     /** Replies to a command that will not be delivered. */
@@ -129,7 +115,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** A command for an entity, as part of a {@link Batch}. */
   public record Request(TopicOrPartition key, NodeMessage command) {}
 
-  /** Requests for one shard in one {@link Envelope}. The leader sends {@code reply} on arrival. */
+  /** Requests for one shard in one {@link Envelope}. The leader acknowledges with the reply. */
   public record Batch(List<Request> requests, Accepted reply, ActorRef<Accepted> replyTo)
       implements NodeMessage {}
 
@@ -150,20 +136,20 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** Stops all entities permanently, because the node is shutting down. */
   public record Stop(CompletableFuture<Done> stopped) implements Command {}
 
-  /** A command that is delivered even while its entity is starting and other commands must wait. */
+  /** A command that is delivered at once, even while its topic or partition is still starting. */
   public interface Urgent extends NodeMessage {}
 
   /**
-   * Starts buffering an entity's commands. The entity receives {@code confirmation} after the last
-   * command that was delivered. It must then either send {@link Resume}, or stop and leave the
-   * buffered commands to its successor.
+   * Starts buffering the commands for a topic or partition, and then sends {@code confirmation} to
+   * its actor. That actor must either send {@link Resume} or stop. If it stops, the next actor for
+   * the same topic or partition receives the buffered commands.
    */
-  public record Hold(TopicOrPartition key, Object confirmation) implements Command {}
+  public record Suspend(TopicOrPartition key, Object confirmation) implements Command {}
 
-  /** Sent by an entity that is ready for commands, after starting or after a {@link Hold}. */
+  /** Sent by a topic or partition that is ready for commands, after its start or a Suspend. */
   public record Resume(TopicOrPartition key) implements Command {}
 
-  /** An entity cannot start. Its waiting commands go to {@code reply}, which runs in this actor. */
+  /** Passes each buffered command to {@code reply}, because its topic or partition cannot start. */
   public record Discard(TopicOrPartition key, Consumer<NodeMessage> reply) implements Command {}
 
   private record MayStart(Entity entity) implements Command {}
@@ -196,7 +182,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     final TopicOrPartition key;
     final Queue<Waiting> waiting = new ArrayDeque<>(1);
     ActorRef<Object> actor; // null before the start, and between a failure and the restart
-    boolean isHeld;
+    boolean isSuspended;
     long startedNanos;
     int restarts;
 
@@ -216,10 +202,8 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   /** Commands for shards whose leader is unknown, or is not ready; by shard. */
   private final Map<Integer, Queue<Waiting>> unrouted = new HashMap<>();
 
-  /**
-   * All waiting commands, for deduplication: a retry equals the original command and is dropped.
-   */
-  private final Set<Envelope> held = new HashSet<>();
+  /** All waiting commands, so that a retry of one of them can be recognized and dropped. */
+  private final Set<Envelope> buffered = new HashSet<>();
 
   private final LogLimit restartLog = new LogLimit(Duration.ofSeconds(10));
   private boolean isShuttingDown;
@@ -254,8 +238,8 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       running(discard.key()).stream()
           .flatMap(entity -> take(entity.waiting).stream())
           .forEach(each -> discard.reply().accept(each.envelope().command()));
-    } else if (command instanceof Hold hold) {
-      running(hold.key()).ifPresent(entity -> onHold(entity, hold.confirmation()));
+    } else if (command instanceof Suspend suspend) {
+      running(suspend.key()).ifPresent(entity -> onSuspend(entity, suspend.confirmation()));
     } else if (command instanceof Resume resume) {
       running(resume.key()).ifPresent(this::onResume);
     } else if (command instanceof Elected elected) {
@@ -291,7 +275,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void route(Waiting command) {
     Envelope envelope = command.envelope();
-    if (leadership.shards() == 0) { // sent to an earlier process at this address
+    if (leadership.shards() == 0) { // the sender does not know that this node has restarted
       reject(command, "its node is starting");
       return;
     }
@@ -315,7 +299,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       NodeActors.on(getContext().getSystem(), address(leader.get().node()), NAME)
           .tell(new Envelope(envelope.key(), envelope.command(), leader.get().epoch()));
     } else {
-      hold(unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()), command);
+      buffer(unrouted.computeIfAbsent(number, key -> new ArrayDeque<>()), command);
     }
   }
 
@@ -337,23 +321,23 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
       entity = new Entity(shard, key);
       shard.entities.add(entity);
       byKey.put(key, entity);
-      hold(entity.waiting, command);
+      buffer(entity.waiting, command);
       awaitWrites(entity);
     } else if (entity.actor == null
-        || (entity.isHeld && !(command.envelope().command() instanceof Urgent))
+        || (entity.isSuspended && !(command.envelope().command() instanceof Urgent))
         || entity.shard != shard) {
-      hold(entity.waiting, command);
+      buffer(entity.waiting, command);
     } else {
       entity.actor.tell(command.envelope().command());
     }
   }
 
-  private void hold(Queue<Waiting> queue, Waiting command) {
-    if (held.size() >= WAITING_MAX
+  private void buffer(Queue<Waiting> queue, Waiting command) {
+    if (buffered.size() >= WAITING_MAX
         && queue.size() >= WAITING_MIN
-        && !held.contains(command.envelope())) {
+        && !buffered.contains(command.envelope())) {
       reject(command, "too many requests are waiting for a leader");
-    } else if (held.add(command.envelope())) {
+    } else if (buffered.add(command.envelope())) {
       queue.add(command);
       startTicking();
     }
@@ -369,7 +353,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   private List<Waiting> take(Queue<Waiting> queue) {
     List<Waiting> commands = new ArrayList<>(queue);
     queue.clear();
-    commands.forEach(command -> held.remove(command.envelope()));
+    commands.forEach(command -> buffered.remove(command.envelope()));
     return commands;
   }
 
@@ -404,7 +388,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     getContext().watch(entity.actor);
     byActor.put(entity.actor, entity);
     entity.startedNanos = NodeClock.monotonicNanos();
-    entity.isHeld = true;
+    entity.isSuspended = true;
     reroute(entity.waiting); // delivers only the urgent commands
   }
 
@@ -412,13 +396,13 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
     return Optional.ofNullable(byKey.get(key)).filter(entity -> entity.actor != null);
   }
 
-  private static void onHold(Entity entity, Object confirmation) {
-    entity.isHeld = true;
+  private static void onSuspend(Entity entity, Object confirmation) {
+    entity.isSuspended = true;
     entity.actor.tell(confirmation);
   }
 
   private void onResume(Entity entity) {
-    entity.isHeld = false;
+    entity.isSuspended = false;
     reroute(entity.waiting);
   }
 
@@ -461,8 +445,9 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
   // ---- shards
 
   /**
-   * Stops the entities whose keys a split has moved to another shard. Normally there are none,
-   * because a leader resigns before a split, but a deposed leader may not have noticed yet.
+   * Stops the topics and partitions that a split has moved to another shard. A leader normally
+   * resigns before a split, so this matters only on a node that has lost leadership without
+   * noticing.
    */
   private void onShardsChanged() {
     for (Entity entity : List.copyOf(byKey.values())) {
@@ -562,7 +547,7 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
         }
       }
     }
-    if (!held.isEmpty()) {
+    if (!buffered.isEmpty()) {
       expire(queues, now);
     } else if (!isAnyStopping) {
       timers.cancel(Tick.INSTANCE);
@@ -571,10 +556,10 @@ public final class ShardHost extends AbstractOnMessageBehavior<ShardHost.Command
 
   private void expire(List<Queue<Waiting>> queues, long now) {
     Optional<String> trouble = factory.storeTrouble();
-    long limit = (trouble.isPresent() ? WAIT_MAX_WITHOUT_STORE : WAIT_MAX).toNanos();
+    long limit = (trouble.isPresent() ? WAIT_MAX_WITHOUT_STORE : Timeouts.LEADER_WAIT).toNanos();
     for (Queue<Waiting> queue : queues) {
       while (!queue.isEmpty() && now - queue.element().sinceNanos() > limit) {
-        held.remove(queue.element().envelope());
+        buffered.remove(queue.element().envelope());
         reject(queue.remove(), trouble.orElse("it is not running on any reachable node"));
       }
     }

@@ -24,21 +24,17 @@ import io.herald.protocol.name.TopicName;
  * connection limits bound them. Thread-safe.
  */
 public final class ClientMemory {
-  /** The size up to which an item never waits for memory. */
+  /** Requests and responses up to this size never wait for memory. */
   public static final int SMALL_BYTES = HeapBudget.BLOCK_BYTES;
 
   /**
    * The maximum number of messages in one publish: one per 384 bytes of heap. A publish is stored
-   * and read back as one event, and for small messages the frame headers make that event many times
-   * larger than the request. With nsqd's default body size, a 384 MiB heap admits every MPUB, and a
-   * 1 GiB heap every {@code /mpub}.
+   * and read back as one event, which is many times larger than the request if its messages are
+   * small. With nsqd's default body size, a 384 MiB heap admits every MPUB.
    */
   public static final long PUBLISH_MESSAGES_MAX = Runtime.getRuntime().maxMemory() / 384;
 
-  /**
-   * For memory accounting, a message with headers counts as this many messages, because its headers
-   * are copied between maps.
-   */
+  /** A message with headers is charged as this many messages, because its headers are copied. */
   private static final int HEADERS_WEIGHT = 16;
 
   /** Heap overhead per stored message: the frame header and the start position. */
@@ -50,7 +46,10 @@ public final class ClientMemory {
   /** An allowance for the JVM's array header and one message header, added to an array's length. */
   private static final int ARRAY_HEAD_BYTES = 64;
 
-  /** How much unrequested input a connection may buffer once the budget is more than half full. */
+  /**
+   * The most input that a connection may buffer after it has asked to stop reading. Applies only
+   * while the budget is over half full.
+   */
   private static final int UNREQUESTED_BYTES_MAX = 1 << 20;
 
   private static final NodeRuntime.Local<ClientMemory> OF_THIS_PROCESS =
@@ -63,7 +62,6 @@ public final class ClientMemory {
   private final WaitQueue publishes;
   private final WaitQueue responses;
 
-  /** Creates a budget of this size, which must be at least 1. */
   public ClientMemory(long bytesMax) {
     this(new HeapBudget("clients", bytesMax));
   }
@@ -87,29 +85,23 @@ public final class ClientMemory {
   }
 
   /**
-   * A view of this budget that charges memory to a topic. Use the same view to check for free
-   * memory, because each topic has a guaranteed minimum.
+   * A view that charges memory to a topic. Check for free memory on this view too, because each
+   * topic is guaranteed a minimum share of the budget.
    */
   public ClientMemory of(TopicName topic) {
     return new ClientMemory(this, budget.of(topic));
   }
 
-  /**
-   * A view that charges memory to an owner other than a topic; see {@link HeapBudget#of(String)}.
-   */
+  /** A view that charges something other than a topic; see {@link HeapBudget#of(String)}. */
   public ClientMemory of(String owner) {
     return new ClientMemory(this, budget.of(owner));
   }
 
-  /** The process-wide instance, which all ports share. */
   public static ClientMemory ofThisProcess() {
     return OF_THIS_PROCESS.get();
   }
 
-  /**
-   * A publish's message count for memory accounting and {@link #PUBLISH_MESSAGES_MAX}, in which a
-   * message with headers counts several times.
-   */
+  /** The message count to compare with {@link #PUBLISH_MESSAGES_MAX}; headers multiply it. */
   public static long weighted(long messages, boolean hasHeaders) {
     return hasHeaders ? messages * HEADERS_WEIGHT : messages;
   }
@@ -127,9 +119,7 @@ public final class ClientMemory {
     return 2 * ofArray(bodyBytes) + MESSAGE_BYTES * messages;
   }
 
-  /**
-   * The heap used by an array. G1 allocates whole regions for any array larger than half a region.
-   */
+  /** The heap used by an array. G1 gives whole regions to an array larger than half a region. */
   private static long ofArray(long bytes) {
     long regions = (bytes + ARRAY_HEAD_BYTES + REGION_BYTES - 1) / REGION_BYTES;
     return bytes > REGION_BYTES / 2 ? regions * REGION_BYTES : bytes;
@@ -140,19 +130,14 @@ public final class ClientMemory {
   }
 
   /**
-   * The part of the budget for large HTTP request heads (request line and headers), which are
-   * charged to both this part and the whole budget. A connection retains memory for its largest
-   * head, so without this limit, idle connections could block all others.
+   * A separate limit, within this budget, for large HTTP request lines and headers. A connection
+   * keeps the buffer of its largest request, so idle connections could otherwise fill the budget.
    */
   public HeapBudget heads() {
     return heads;
   }
 
-  /**
-   * The part of the budget for publishes that are delayed by their topic's publish limit, which are
-   * charged to both this part and the whole budget. Without this limit, they could block all other
-   * topics.
-   */
+  /** A separate limit, within this budget, for publishes that a topic's rate limit delays. */
   public HeapBudget throttled() {
     return throttled;
   }
@@ -165,34 +150,28 @@ public final class ClientMemory {
     return budget.bytesMax();
   }
 
-  /**
-   * Whether the budget is over half full. Publishers to all topics must then wait for their pending
-   * OKs before they send more.
-   */
+  /** Whether the budget is over half full, so that publishers must await their OKs to send more. */
   public boolean isHalfFull() {
     return bytes() > bytesMax() / 2;
   }
 
-  /** Whether memory is so low that output to clients that are not reading is minimized. */
+  /**
+   * Whether memory is so low that the node minimizes its output to clients that are not reading.
+   */
   public boolean isLow() {
     return budget.effectiveBytes(0) > shortBytes;
   }
 
   /**
-   * Whether usage exceeds the budget by more than an eighth, which memory used without a
-   * reservation can cause. Clients that would use even more must be disconnected.
+   * Whether usage exceeds the budget by over 12.5%. Clients that send more are then disconnected.
    */
   public boolean isOverdrawn() {
     return budget.effectiveBytes(0) > bytesMax() + bytesMax() / 8;
   }
 
   /**
-   * Whether a connection must be closed because it has buffered too much input that it did not
-   * request. Such input arrives despite backpressure: one read can return many TLS records, and
-   * when a client hangs up, io_uring reads everything that the client has sent.
-   *
-   * @param waitingBytes the input that was already buffered
-   * @param newBytes the input that has just arrived
+   * Whether to close a connection because too much input has arrived despite backpressure. One read
+   * can return many TLS records, and when a client hangs up, io_uring reads all that it has sent.
    */
   public boolean rejectsUnrequested(long waitingBytes, long newBytes) {
     return (waitingBytes + newBytes > UNREQUESTED_BYTES_MAX
@@ -200,7 +179,7 @@ public final class ClientMemory {
         || (waitingBytes >= SMALL_BYTES && isOverdrawn());
   }
 
-  /** Whether any client is waiting for memory. If so, slow clients may not keep their memory. */
+  /** Whether any client is waiting for memory. If so, slow clients must release their memory. */
   public boolean hasWaiters() {
     return budget.hasWaiters();
   }
@@ -216,7 +195,7 @@ public final class ClientMemory {
   }
 
   /** Updates the memory charged to a client; see {@link HeapBudget#recount}. */
-  public long recount(long counted, long held) {
-    return budget.recount(counted, held);
+  public long recount(long counted, long used) {
+    return budget.recount(counted, used);
   }
 }

@@ -25,7 +25,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * A share of the heap for data that grows with client activity, and its current usage. All of a
+ * Limits and counts the heap used by one kind of data that grows with client activity. All of a
  * node's budgets are declared here so that their sum is easy to check. The rest of the heap is left
  * for the node itself and the garbage collector.
  *
@@ -33,18 +33,16 @@ import java.util.function.Supplier;
  * reject or evict. All sizes are in bytes. Thread-safe.
  *
  * <p>Memory is charged to an owner, usually a topic, through the view that {@link #of} returns. The
- * constants below charge one common owner. Each owner has a guaranteed minimum, which is an eighth
- * of the budget. <b>When an owner within its minimum asks for memory, each other owner's usage
- * counts only up to that owner's minimum.</b> Usage above a minimum often cannot be reclaimed, so
- * the budget may be overdrawn by one minimum. A total of three minimums is available however far
- * the budget is overdrawn, because a restart or failover can load a topic that exceeds the whole
- * budget.
+ * constants below charge a default owner. Each owner is guaranteed a minimum of one eighth of the
+ * budget. <b>For a request within that minimum, whatever other owners use above their minimums is
+ * ignored.</b> Their excess often cannot be reclaimed, so total usage may exceed the budget by an
+ * eighth.
+ *
+ * <p>A restart or failover can load a topic that is larger than the whole budget. Even then, three
+ * eighths of the budget remain available for the guaranteed minimums.
  */
 public final class HeapBudget {
-  /**
-   * The block size in which {@link #recount} counts memory. A request for one block or less never
-   * waits.
-   */
+  /** The unit in which {@link #recount} charges memory. Reservations up to this size never wait. */
   public static final int BLOCK_BYTES = 16 << 10;
 
   private static final int CHANNEL_BLOCK_BYTES = 2 << 10;
@@ -52,28 +50,22 @@ public final class HeapBudget {
   private static final int MINIMUMS_PER_BUDGET = 8;
 
   /**
-   * How many per-owner minimums (an eighth of the budget each) are available even if the budget is
-   * overdrawn: one for a topic that has filled the budget, one for clients without a topic, and one
-   * shared by all other owners.
+   * How many eighths of the budget stay available even when it is overdrawn. The topic that filled
+   * the budget gets one eighth, clients without a topic get another, and all other topics share the
+   * third.
    */
   private static final int GUARANTEED_MINIMUMS = 3;
 
   private static final String COMMON_OWNER = "clients without a topic";
 
-  /** The budget for topics, partitions and channels, excluding their messages. */
+  /** Topics, partitions and channels, excluding their messages. */
   public static final HeapBudget TOPICS =
       share("topics", 19, () -> -HeapBudget.CONNECTIONS.borrowedBytes());
 
-  /**
-   * The budget for NSQ connections and their subscriptions. It can borrow the unused part of the
-   * topic budget.
-   */
+  /** NSQ connections and their subscriptions. They can borrow the unused topic budget. */
   public static final HeapBudget CONNECTIONS = share("connections", 2, TOPICS::freeBytes);
 
-  /**
-   * The budget for deduplication keys. It can borrow half of the unused topic and connection
-   * budgets.
-   */
+  /** Deduplication keys. They can borrow half of the unused topic budget. */
   public static final HeapBudget KEYS =
       share("keys", 2, () -> Math.max(0, TOPICS.freeBytes() - CONNECTIONS.borrowedBytes()) / 2);
 
@@ -95,7 +87,7 @@ public final class HeapBudget {
   /** Messages that channels have read and cannot deliver yet. */
   public static final HeapBudget READ_AHEAD = share("read_ahead", 2, () -> 0);
 
-  /** The publishers and header values that publish limits and statistics keep track of. */
+  /** The state that rate limits and statistics keep for each publisher and header value. */
   public static final HeapBudget PUBLISHERS = share("publishers", 1, () -> 0);
 
   /** Counters of other nodes, from which the console computes rates. */
@@ -148,10 +140,7 @@ public final class HeapBudget {
     }
   }
 
-  /**
-   * Creates a standalone budget that is not one of the node's shares; {@code bytesMax} must be at
-   * least 1.
-   */
+  /** Creates a standalone budget, which is not one of the node's shares of the heap. */
   public HeapBudget(String name, long bytesMax) {
     this(name, bytesMax, () -> 0);
   }
@@ -178,7 +167,6 @@ public final class HeapBudget {
     return new HeapBudget(pool, otherOwner);
   }
 
-  /** The owner that this view charges. */
   public String owner() {
     return owner;
   }
@@ -227,9 +215,9 @@ public final class HeapBudget {
   }
 
   /**
-   * The budget's usage as seen by this owner after it takes {@code more} bytes. While this owner
-   * stays within its guaranteed minimum, each other owner's usage counts only up to that minimum
-   * too. Use this instead of {@link #bytes} to check any threshold other than the limit.
+   * The budget's usage after this owner takes {@code more} bytes, for comparing with a threshold.
+   * If this owner stays within its guaranteed minimum, the others count only up to their minimums,
+   * so that one topic cannot push all topics over the threshold.
    */
   public long effectiveBytes(long more) {
     long all = bytes() + more;
@@ -244,7 +232,7 @@ public final class HeapBudget {
         && ownBytes() + more <= pool().minimum;
   }
 
-  /** Whether this owner may take {@code more} bytes; with 0, whether it may keep what it has. */
+  /** Whether this owner may take {@code more} bytes. Pass 0 to check its current usage. */
   public boolean fits(long more) {
     return excessBytes(more) == 0;
   }
@@ -309,9 +297,7 @@ public final class HeapBudget {
     return (double) bytes / (1 << 20);
   }
 
-  /**
-   * Records for {@link #takeShortage} that this owner did not get memory; at most once a minute.
-   */
+  /** Records for the log, at most once a minute, that this owner did not get memory. */
   public void reportShortage() {
     if (pool().shortages.allows(NodeClock.monotonicNanos())) {
       pool().shortage.set("not enough memory for " + owner + ": " + describe());
@@ -323,7 +309,6 @@ public final class HeapBudget {
     return Optional.ofNullable(pool().shortage.getAndSet(null));
   }
 
-  /** Whether any client is waiting for this budget. */
   public boolean hasWaiters() {
     return pool().hasWaiters;
   }
@@ -336,12 +321,12 @@ public final class HeapBudget {
     }
   }
 
-  /** Moves a charge of {@code held} bytes from this owner to another owner of the same budget. */
-  public void transfer(long held, HeapBudget to) {
-    if (held != 0) {
+  /** Moves a charge from this owner to another owner of the same budget. */
+  public void transfer(long moved, HeapBudget to) {
+    if (moved != 0) {
       synchronized (pool()) {
-        pool().charge(owner, -held);
-        pool().charge(to.owner, held);
+        pool().charge(owner, -moved);
+        pool().charge(to.owner, moved);
       }
       if (pool().hasWaiters) {
         pool().serve();
@@ -363,28 +348,23 @@ public final class HeapBudget {
 
   /**
    * Updates the amount charged to one connection or channel. The amount is rounded down to whole
-   * blocks, so most calls do not touch shared state. The limits on connections and channels bound
-   * the memory that goes uncounted.
+   * blocks, so most calls do not touch shared state.
    *
    * @param counted the result of this caller's previous call; initially 0
-   * @param held the bytes that the caller now retains; 0 when it stops
+   * @param used the bytes that the caller now retains; 0 when it stops
    * @return the amount now charged
    */
-  public long recount(long counted, long held) {
-    return recount(counted, held, BLOCK_BYTES);
+  public long recount(long counted, long used) {
+    return recount(counted, used, BLOCK_BYTES);
   }
 
-  /**
-   * Like {@link #recount(long, long)}, but with smaller blocks, for a channel in one partition.
-   * Channels are so numerous that, with the usual block size, their uncounted remainders could use
-   * as much heap as all topics.
-   */
-  public long recountChannel(long counted, long held) {
-    return recount(counted, held, CHANNEL_BLOCK_BYTES);
+  /** Like {@link #recount(long, long)}, with smaller blocks, because channels are so numerous. */
+  public long recountChannel(long counted, long used) {
+    return recount(counted, used, CHANNEL_BLOCK_BYTES);
   }
 
-  private long recount(long counted, long held, int blockBytes) {
-    long blocks = held - held % blockBytes;
+  private long recount(long counted, long used, int blockBytes) {
+    long blocks = used - used % blockBytes;
     if (blocks != counted) {
       add(blocks - counted);
     }
@@ -392,7 +372,7 @@ public final class HeapBudget {
   }
 
   /**
-   * Adds a queue of clients waiting for memory, which are admitted as long as the budget's usage
+   * Adds a queue in which clients wait for memory. A client is admitted if the budget's usage then
    * stays within {@code limit}. Queues are served in the order in which they were added.
    */
   public WaitQueue line(long limit) {
@@ -407,7 +387,7 @@ public final class HeapBudget {
     final long limit;
     final Map<String, Deque<Reservation>> byOwner = new LinkedHashMap<>(); // round-robin order
     volatile int waiting;
-    long heldBytes; // already charged to reservations that are waiting to grow
+    long keptBytes; // already charged to reservations that are waiting to grow
 
     Line(Pool pool, long limit) {
       this.pool = pool;
@@ -422,7 +402,7 @@ public final class HeapBudget {
       } else {
         queue.addLast(reservation);
       }
-      heldBytes += reservation.bytes;
+      keptBytes += reservation.bytes;
       pool.hasWaiters = true;
       count(1);
     }
@@ -430,7 +410,7 @@ public final class HeapBudget {
     void remove(Reservation reservation) {
       Queue<Reservation> queue = byOwner.get(reservation.budget.owner);
       if (queue != null && queue.remove(reservation)) {
-        heldBytes -= reservation.bytes;
+        keptBytes -= reservation.bytes;
         count(-1);
         if (queue.isEmpty()) {
           byOwner.remove(reservation.budget.owner);
@@ -452,21 +432,20 @@ public final class HeapBudget {
           byOwner.put(owner, rest);
         }
         next.admit();
-        admitted.add(next.admitted); // read under the lock: awaitGrowth replaces it
+        admitted.add(next.admitted); // awaitGrowth may replace this field after the unlock
       }
     }
 
     /**
-     * Returns the next waiting reservation to admit, or null. Owners are served round-robin, but a
-     * reservation within its owner's guaranteed minimum may go out of turn. Owners with
-     * reservations that already have memory and need more go first. Otherwise, more and more
-     * clients would get some memory and then wait for the rest.
+     * Returns the next reservation to admit, or null. Owners take turns, but an owner within its
+     * guaranteed minimum may skip ahead. Owners with partly granted reservations go first.
+     * Otherwise, more and more clients would get some memory and then wait for the rest.
      */
     private Reservation next() {
       boolean hasTurn = true;
       for (Queue<Reservation> queue : byOwner.values()) {
         Reservation first = queue.element();
-        boolean isEligible = heldBytes == 0 || queue.stream().anyMatch(each -> each.bytes > 0);
+        boolean isEligible = keptBytes == 0 || queue.stream().anyMatch(each -> each.bytes > 0);
         if ((hasTurn && isEligible && fits(first.missing))
             || first.budget.isGuaranteed(first.missing)) {
           return first;
@@ -495,7 +474,6 @@ public final class HeapBudget {
       this.budget = budget;
     }
 
-    /** A view that charges an owner; see {@link HeapBudget#owner}. */
     public WaitQueue of(String owner) {
       return new WaitQueue(line, budget.of(owner));
     }
@@ -511,9 +489,9 @@ public final class HeapBudget {
     }
 
     /**
-     * Whether the queue is full for this owner, given a capacity of {@code places} waiting clients.
-     * An owner with less than an eighth of the places may exceed the capacity by up to an eighth,
-     * so that other owners cannot shut it out.
+     * Whether the queue is full for this owner. The normal limit is {@code places} clients. It is
+     * an eighth higher for an owner with few waiting clients, so that other owners cannot shut it
+     * out.
      */
     public boolean isFull(long places) {
       if (line.waiting < places) {
@@ -614,14 +592,11 @@ public final class HeapBudget {
       isAdmitted = true;
     }
 
-    /** Whether the memory is reserved. */
     public boolean isAdmitted() {
       return isAdmitted;
     }
 
-    /**
-     * Whether the reservation covers {@code wanted} bytes; extends it if necessary and possible.
-     */
+    /** Extends the reservation to {@code wanted} bytes. Returns false if it would have to wait. */
     public boolean covers(long wanted) {
       long more = Math.max(0, queue.share(wanted) - bytes);
       boolean isReserved = queue.tryTake(more);
@@ -638,16 +613,16 @@ public final class HeapBudget {
 
     /**
      * Queues this reservation to grow to {@code wanted} bytes, ahead of clients that have no memory
-     * yet. While it waits, it keeps only the {@code held} bytes that are in use.
+     * yet. While it waits, it keeps only the {@code used} bytes.
      *
      * @param onAdmitted runs on any thread
      * @return false, without waiting, if the reservations that are waiting to grow would retain
      *     more than a quarter of the capacity, because they could then deadlock
      */
-    public boolean awaitGrowth(long wanted, long held, Runnable onAdmitted) {
+    public boolean awaitGrowth(long wanted, long used, Runnable onAdmitted) {
       synchronized (budget.pool()) {
-        long kept = Math.min(bytes, held);
-        if (queue.line.heldBytes + kept > queue.line.limit / 4) {
+        long kept = Math.min(bytes, used);
+        if (queue.line.keptBytes + kept > queue.line.limit / 4) {
           return false;
         }
         budget.pool().charge(budget.owner, kept - bytes);

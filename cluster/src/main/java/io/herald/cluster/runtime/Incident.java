@@ -28,7 +28,6 @@ public enum Incident {
     LAST_NANOS.put(this, NodeClock.monotonicNanos());
   }
 
-  /** Whether this process has reported this incident within {@link #RECENT}. */
   public boolean isRecent() {
     Long last = LAST_NANOS.get(this);
     return last != null && NodeClock.monotonicNanos() - last < RECENT.toNanos();

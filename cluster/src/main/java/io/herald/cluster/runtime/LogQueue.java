@@ -27,7 +27,6 @@ import java.util.concurrent.atomic.AtomicLong;
  * the queue is that full, no new audited change may begin; see {@link #isAuditBlocked}.
  */
 public final class LogQueue {
-  /** The name of the audit logger. */
   public static final String AUDIT = "audit";
 
   static final int LINES_MAX = 8192;
@@ -68,15 +67,11 @@ public final class LogQueue {
     INSTALLED.forEach(Bounded::stop);
   }
 
-  /** The number of lines that this process has dropped. */
   public static long droppedLines() {
     return DROPPED.get();
   }
 
-  /**
-   * Whether a log queue is so full that audit lines could be dropped. New administrative changes
-   * must then be rejected.
-   */
+  /** Whether the log is so backed up that audit lines could be lost. Changes are then rejected. */
   public static boolean isAuditBlocked() {
     return INSTALLED.stream().anyMatch(Bounded::isNearlyFull);
   }

@@ -30,10 +30,7 @@ import java.util.function.LongSupplier;
  * the last step. {@link #resume} and {@link #save} extend these rules across restarts.
  */
 public final class NodeClock {
-  /**
-   * The largest clock error that goes undetected, whether from downtime, skew between nodes, or a
-   * clock that was set back.
-   */
+  /** A clock error up to this size can go undetected, for example across a restart. */
   public static final Duration ERROR_MAX = Duration.ofHours(1);
 
   /** How far in the future a stored time may be before it is attributed to an incorrect clock. */
@@ -41,36 +38,26 @@ public final class NodeClock {
 
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /**
-   * After the system clock is set back, this clock loses one second per this many until they agree.
-   */
+  /** After the system clock is set back, this clock runs slower by 1/32 until they agree. */
   private static final int SLOWED_BY = 32;
 
-  /**
-   * The smallest difference that counts as the clock being set back. Smaller differences are drift
-   * or normal adjustments.
-   */
+  /** If the system clock goes back by less than this, this clock follows it at once. */
   private static final long SET_BACK_MIN = Duration.ofMillis(50).toNanos();
 
   private static final long SET_BACK_MAX = ERROR_MAX.toNanos();
   private static final long SET_FORWARD_MAX = Duration.ofSeconds(2).toNanos();
   private static final long JUMP_CONFIRMED_AFTER = Duration.ofMinutes(1).toNanos();
 
-  /**
-   * How long this clock must run after following a system clock jump before it is trusted again.
-   */
+  /** How long this clock must run after following a system clock jump before it is trusted. */
   private static final long TRUSTED_AFTER = Duration.ofHours(1).toNanos();
 
-  /**
-   * Time between two readings of the system clock. In between, only the monotonic clock is read,
-   * because each message needs the time several times.
-   */
+  /** How often the system clock is read. In between, only the monotonic clock is read. */
   private static final long SAMPLE_INTERVAL = Duration.ofMillis(1).toNanos();
 
   /**
-   * The maximum delay between reading the system clock and the monotonic clock for one sample.
-   * Slower samples are discarded: the thread was paused, and the mismatch could deliver deferred
-   * messages early.
+   * The maximum time between reading the monotonic clock and the system clock for one sample. A
+   * slower sample is discarded, because its error could cause deferred messages to be delivered
+   * early.
    */
   private static final long SAMPLE_DURATION_MAX = Duration.ofMillis(1).toNanos() / 10;
 
@@ -86,7 +73,7 @@ public final class NodeClock {
   private volatile long steadySince; // monotonic time since which the clock has run steadily
   private volatile boolean wasDoubted;
   private volatile int steps;
-  private boolean lacksDowntime; // resumed from the saved time; guarded by this
+  private boolean lacksDowntime; // set from the saved time at startup; guarded by "this"
 
   /**
    * The time of this clock at one reading of the monotonic clock.
@@ -95,20 +82,10 @@ public final class NodeClock {
    */
   private record Sample(long nanos, long monotonicNanos, boolean isAhead) {}
 
-  /**
-   * A jump of the system clock that this clock has not followed yet.
-   *
-   * @param nanos how far the system clock is ahead of this clock
-   * @param since the monotonic time at which the jump began
-   */
+  /** A jump of the system clock that is still being ignored. {@code since} is a monotonic time. */
   private record Jump(long nanos, long since) {}
 
-  /**
-   * Creates a clock.
-   *
-   * @param system the system clock, in nanoseconds since the epoch; it may jump
-   * @param monotonic the monotonic clock, in nanoseconds since an arbitrary origin
-   */
+  /** Both clocks are in nanoseconds. {@code system} counts from 1970, and may jump. */
   public NodeClock(LongSupplier system, LongSupplier monotonic) {
     this.system = system;
     this.monotonic = monotonic;
@@ -116,10 +93,7 @@ public final class NodeClock {
     this.steadySince = last.get().monotonicNanos();
   }
 
-  /**
-   * Replaces the clock of this process and returns the previous one; for isolated tests and the
-   * simulation.
-   */
+  /** Replaces the clock of this process, for tests, and returns the previous one. */
   public static NodeClock install(NodeClock clock) {
     NodeClock previous = node;
     node = clock;
@@ -140,9 +114,7 @@ public final class NodeClock {
     return Instant.ofEpochSecond(0, node.now());
   }
 
-  /**
-   * Milliseconds since an arbitrary origin, for durations; not affected by system clock changes.
-   */
+  /** Milliseconds since an arbitrary origin, for durations. System clock changes have no effect. */
   public static long monotonicMillis() {
     return Math.floorDiv(node.monotonic.getAsLong(), NANOS_PER_MILLI);
   }
@@ -153,8 +125,7 @@ public final class NodeClock {
   }
 
   /**
-   * The number of times that this clock has followed a jump of the system clock (a step). When it
-   * changes, all deadlines in memory are invalid.
+   * The number of system clock jumps that this clock has followed. Each invalidates all deadlines.
    */
   public static int steps() {
     return node.steps;
@@ -166,20 +137,15 @@ public final class NodeClock {
   }
 
   /**
-   * Whether data that has reached this age may be deleted. This clock must have run without
-   * following a system clock jump for {@code ageMillis}, which makes the age certain, or for an
-   * hour if that is shorter. Call this after reading the time, because that read may make the clock
-   * follow a jump.
+   * Whether the clock is reliable enough to delete data of this age. The clock must have run
+   * without a jump for {@code ageMillis}, or for an hour if that is shorter. Call this method after
+   * reading the current time, because jumps are applied when the time is read.
    */
   public static boolean mayExpire(long ageMillis) {
     return node.steadyNanos() / NANOS_PER_MILLI >= Math.min(ageMillis, ERROR_MAX.toMillis());
   }
 
-  /**
-   * The earliest time at which data from {@code sinceMillis} has reached {@code ageMillis} and
-   * {@link #mayExpire} allows its deletion, assuming that the clock does not jump. In milliseconds
-   * since 1970.
-   */
+  /** The epoch millisecond at which data written at {@code sinceMillis} may expire. */
   public static long expiryMillis(long sinceMillis, long ageMillis) {
     long steadyFrom = millis() - node.steadyNanos() / NANOS_PER_MILLI;
     return Math.max(
@@ -187,32 +153,28 @@ public final class NodeClock {
   }
 
   /**
-   * Whether, in the last hour, this clock has followed a jump of the system clock, the node has
-   * started after a long downtime, or {@link #doubt} was called.
+   * Whether this clock may be wrong. This is true for an hour after it follows a jump of the system
+   * clock, after the node starts from a long downtime, and after {@link #doubt} is called.
    */
   public static boolean isInDoubt() {
     return node.wasDoubted && node.steadyNanos() < TRUSTED_AFTER;
   }
 
-  /** Whether this clock is not in doubt, and no jump of the system clock is pending. */
+  /** Whether {@code isInDoubt()} is false and no jump of the system clock is being ignored. */
   public static boolean isTrusted() {
-    return node.jump == null
-        && !isInDoubt(); // check last: a step sets the doubt before it clears jump
+    return node.jump == null && !isInDoubt(); // read jump first: jumped() clears it last
   }
 
-  /**
-   * Suspends deletion by age ({@link #mayExpire}) for up to an hour. Called when other nodes report
-   * a different time.
-   */
+  /** Suspends expiry for up to an hour. Call this when other nodes report a different time. */
   public static void doubt() {
     node.beginDoubt();
   }
 
   /**
-   * Resumes from the time that {@link #save} stored; call it at node startup.
+   * Resumes from the time that {@link #save} stored. Call this at node startup.
    *
    * @param file the file with the stored time; it need not exist
-   * @param warnings receives a log line for each later jump and step
+   * @param warnings receives log messages about jumps of the system clock
    */
   public static void resume(Path file, Consumer<String> warnings) {
     node.warnings = warnings;
@@ -222,11 +184,13 @@ public final class NodeClock {
         node.resume(saved.getLong(), saved.getLong());
       }
     } catch (IOException missing) {
-      // Without a stored time, mayExpire counts from this startup.
+      // Without a stored time, the clock counts as reliable only since this startup.
     }
   }
 
-  /** Stores the time, unless it is in doubt; call it every few seconds. Does not fsync. */
+  /**
+   * Stores the current time if the clock is trusted, without fsync. Call this every few seconds.
+   */
   public static void save(Path file) {
     long now = nanos();
     if (isTrusted()) {
@@ -258,9 +222,9 @@ public final class NodeClock {
       // continuing from a stale saved time would backdate new messages.
       beginDoubt();
       warnings.accept(
-          ("according to the system clock, this node was down for %s. In case the"
-                  + " clock is wrong, ttl, retention-age and expire-unused are suspended for up"
-                  + " to an hour")
+          ("according to the system clock, this node was down for %s."
+                  + " In case the clock is wrong, ttl, retention-age and expire-unused"
+                  + " are suspended for up to an hour")
               .formatted(text(downtime)));
     } else {
       long steady = Math.min(savedSteadyNanos, TRUSTED_AFTER) + Math.max(0, downtime);
@@ -310,9 +274,7 @@ public final class NodeClock {
     return expected;
   }
 
-  /**
-   * Returns the time while the system clock is far off, and follows it once the jump has lasted.
-   */
+  /** Ignores a jump of the system clock, until it has lasted for a minute. Returns the time. */
   private synchronized long jumped(Sample before, long expected, long now, long read) {
     if (!before.equals(last.get())) {
       return now(); // retry, because another thread has updated the clock
@@ -344,8 +306,7 @@ public final class NodeClock {
   private void onJump(long distance, long read) {
     jump = new Jump(distance, read);
     warnings.accept(
-        ("the system clock has jumped %s; ignoring the jump unless it lasts for a"
-                + " minute. Check NTP")
+        "the system clock has jumped %s; ignoring the jump unless it lasts for a minute. Check NTP"
             .formatted(direction(distance)));
   }
 

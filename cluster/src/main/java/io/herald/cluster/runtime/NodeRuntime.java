@@ -24,7 +24,6 @@ public class NodeRuntime {
 
   protected NodeRuntime() {}
 
-  /** The runtime of the calling code's node. */
   public static NodeRuntime current() {
     return current;
   }
@@ -54,7 +53,6 @@ public class NodeRuntime {
     LockSupport.parkNanos(nanos);
   }
 
-  /** The size of the heap, in bytes. */
   public long heapBytes() {
     return Runtime.getRuntime().maxMemory();
   }
@@ -74,7 +72,7 @@ public class NodeRuntime {
     private record Value<T>(NodeRuntime owner, T value) {}
 
     private final Supplier<T> factory;
-    private Value<T> last = new Value<>(null, null); // unsynchronized cache; immutable
+    private Value<T> last = new Value<>(null, null); // a cache; the race is harmless
 
     public Local(Supplier<T> factory) {
       this.factory = factory;

@@ -1,7 +1,5 @@
 package io.herald.cluster.runtime;
 
-import java.time.Duration;
-
 /**
  * How many bytes a sender may have in flight to another node. The window equals the bytes completed
  * in the last four round trips, or in the last second if that is shorter. A high-latency link
@@ -13,14 +11,13 @@ import java.time.Duration;
  */
 public final class SendWindow {
   /**
-   * The length of the period over which completed bytes are counted, in round trips. Under load, a
-   * write takes up to three round trips because it waits for two others, so the window grows only
-   * with more.
+   * The window is the number of bytes completed in this many round trips. Under load, a write waits
+   * for two other writes and so takes three round trips. The window can grow only if this is
+   * larger.
    */
   private static final int ROUND_TRIPS = 4;
 
-  /** The longest period over which completed bytes are counted: a tenth of an append's timeout. */
-  private static final long PERIOD_NANOS_MAX = Duration.ofSeconds(1).toNanos();
+  private static final long PERIOD_NANOS_MAX = Timeouts.SEND_PERIOD.toNanos();
 
   private static final long NOT_TIMED = -1;
 
@@ -41,7 +38,6 @@ public final class SendWindow {
     this.bytesMin = bytesMin;
   }
 
-  /** The current size in bytes. */
   public long bytes() {
     return Math.max(bytesMin, Math.max(previousBytes, completedBytes));
   }

@@ -8,6 +8,7 @@ import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership.LeaseHolder;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.testkit.Volume;
 import java.time.Duration;
@@ -39,7 +40,7 @@ class LeaseLeadershipTest {
   private static final Duration LEASE = Duration.ofSeconds(8);
   private static final long SECOND = 1_000_000_000L;
   private static final long LEASE_NANOS = LEASE.toNanos();
-  private static final int SEEDS = Volume.of(6, 100);
+  private static final int SEEDS = Volume.of(2, 6, 100);
 
   private final List<Node> nodes = new ArrayList<>();
   private final Map<Integer, List<Term>> terms = new HashMap<>(); // that have not ended, by shard
@@ -81,7 +82,8 @@ class LeaseLeadershipTest {
       run(60 * SECOND);
       expectAllLed();
     }
-    assertThat(elections).isGreaterThan(only == null ? 3 * SHARDS * SEEDS : 0);
+    assertThat(elections)
+        .isGreaterThan(only == null && !Volume.isReduced() ? 3 * SHARDS * SEEDS : 0);
   }
 
   private void disturb(Node node) {
@@ -257,7 +259,7 @@ class LeaseLeadershipTest {
     nodes.get(0).stopMillisMax = Integer.MAX_VALUE;
     LeaderEpoch before = nodes.get(0).led.get(0);
     var unused = nodes.get(0).leadership.transfer(0, address(1));
-    run(LeaseLeadership.RESIGN_DEADLINE.toNanos() - SECOND);
+    run(Timeouts.LEASE_FLUSH.toNanos() - SECOND);
     assertThat(before.isValid()).isTrue();
     run(2 * SECOND);
     assertThat(nodes.get(1).led).containsKey(0);

@@ -30,7 +30,7 @@ class ClusterAgreementTest {
   void nodesWithOneCassandraMustAgree(String point, String own, String there) {
     Config node = node("one", CASSANDRA, "--" + point + "=" + own);
     assertThat(joins(node, node("one", CASSANDRA))).isFalse();
-    assertThat(told).containsExactly(point + " is " + own + " here and " + there);
+    assertThat(told).containsExactly(point + " is " + own + " here and " + there + " there");
   }
 
   @Test
@@ -81,7 +81,7 @@ class ClusterAgreementTest {
   void aNodeThatMayHaveDataInAnotherFormatIsRejected() {
     Config other = replica("").withoutPath("herald.cluster-agreement.oldest-data-format");
     assertThat(joins(replica(""), other)).isFalse();
-    assertThat(told).containsExactly("oldest-data-format is 3 here and unknown");
+    assertThat(told).containsExactly("oldest-data-format is 3 here and unknown there");
   }
 
   private static Config ofVersion(String series) {
@@ -103,14 +103,15 @@ class ClusterAgreementTest {
     assertThat(joins(node("one", CASSANDRA), node(""))).isFalse();
     assertThat(told)
         .containsExactly(
-            "store is embedded here and cassandra", "store is cassandra here and embedded");
+            "store is embedded here and cassandra there",
+            "store is cassandra here and embedded there");
   }
 
   @Test
   void tablesOfOneNameInTwoCassandrasAreNotTheSame() {
     assertThat(joins(node("one", CASSANDRA), node("one", CASSANDRA))).isTrue();
     assertThat(joins(node("one", CASSANDRA), node("two", CASSANDRA))).isFalse();
-    assertThat(told).containsExactly("cassandra-schema-id is one here and two");
+    assertThat(told).containsExactly("cassandra-schema-id is one here and two there");
   }
 
   private boolean joins(Config node, Config cluster) {

@@ -25,7 +25,7 @@ class GossipRulesTest {
   void connectedNodesEndUpInOneClusterAndStayThere() {
     long first = Long.getLong("herald.model.seed", System.nanoTime());
     System.out.println("-Dherald.model.seed=" + first);
-    LongStream.range(first, first + Volume.of(25, 1000)).forEach(GossipRulesTest::simulate);
+    LongStream.range(first, first + Volume.of(5, 25, 1000)).forEach(GossipRulesTest::simulate);
   }
 
   private static void simulate(long seed) {

@@ -24,6 +24,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -67,6 +68,7 @@ class PeersTest {
   }
 
   @Test
+  @Tag("long")
   void aNodeThatTheStoreHasRemovedLeavesLookupsWhileItRunsAndIsThenForgotten(
       @TempDir Path directory) throws Exception {
     Endpoint self = Endpoint.parse("127.0.0.1:1");

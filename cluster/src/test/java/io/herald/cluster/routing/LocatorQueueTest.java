@@ -11,17 +11,18 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class LocatorQueueTest {
-  private static final int SLOTS = 2;
-  private static final int ALL_SLOTS = SLOTS * (1 + LocatorQueue.URGENT_FACTOR);
+  private static final int LIMIT = 2;
+  private static final int TOTAL_LIMIT = LIMIT * (1 + LocatorQueue.URGENT_FACTOR);
 
   private enum Command implements NodeMessage {
     FIND
   }
 
-  private final LocatorQueue queue = new LocatorQueue(SLOTS);
+  private final LocatorQueue queue = new LocatorQueue(LIMIT);
 
   private static Request topic(int n) {
     return new Request(new TopicOrPartition("t" + n, TopicOrPartition.NONE), Command.FIND);
@@ -73,7 +74,7 @@ class LocatorQueueTest {
   @Test
   void eachAnswerMakesRoomForOneRequestAndPartitionsComeFirst() {
     addBackground(5000);
-    assertThat(exchange()).hasSize(SLOTS);
+    assertThat(exchange()).hasSize(LIMIT);
     assertThat(exchange()).isEmpty();
     var partition = new Request(new TopicOrPartition("t1", 0), Command.FIND);
     queue.remove(topic(1));
@@ -86,16 +87,16 @@ class LocatorQueueTest {
   @Test
   void aWaitingClientOvertakesThousandsOfConsumers() {
     addBackground(5000);
-    assertThat(exchange()).hasSize(SLOTS);
+    assertThat(exchange()).hasSize(LIMIT);
     queue.add(topic(4999), true);
     assertThat(exchange()).containsExactly(topic(4999));
   }
 
   @Test
-  void topicsThatNeverAnswerLoseTheirSlots() {
+  void topicsThatNeverAnswerStopCountingTowardTheLimit() {
     addBackground(3);
     assertThat(exchange()).doesNotContain(topic(2));
-    for (int tick = 0; tick < LocatorQueue.SLOT_TICKS; tick++) {
+    for (int tick = 0; tick < LocatorQueue.COUNTED_TICKS; tick++) {
       queue.tick();
     }
     assertThat(exchange()).contains(topic(2));
@@ -105,14 +106,15 @@ class LocatorQueueTest {
   void aLeaderThatAcceptsRequestsButCompletesNoneGetsFewerNewOnes() {
     addBackground(5000);
     Set<Request> sent = new HashSet<>();
-    for (int tick = 0; tick < 100 * LocatorQueue.SLOT_TICKS; tick++) {
+    for (int tick = 0; tick < 100 * LocatorQueue.COUNTED_TICKS; tick++) {
       sent.addAll(exchange());
       queue.tick();
     }
-    assertThat(sent).hasSizeBetween(20 * SLOTS, 30 * SLOTS);
+    assertThat(sent).hasSizeBetween(20 * LIMIT, 30 * LIMIT);
   }
 
   @Test
+  @Tag("long")
   void batchesAreBoundedAndNoRequestIsForgotten() {
     long first = Long.getLong("herald.model.seed", System.nanoTime());
     for (int run = 0; run < 500; run++) {
@@ -124,7 +126,7 @@ class LocatorQueueTest {
   }
 
   private static void run(SplittableRandom random) {
-    var tested = new LocatorQueue(SLOTS);
+    var tested = new LocatorQueue(LIMIT);
     Set<Request> wanted = new HashSet<>();
     Set<Request> outstanding = new HashSet<>();
     for (int step = 0; step < 300; step++) {
@@ -151,7 +153,7 @@ class LocatorQueueTest {
       List<Request> sent = tested.poll();
       if (!sent.isEmpty()) {
         assertThat(sent)
-            .hasSizeLessThanOrEqualTo(2 * ALL_SLOTS)
+            .hasSizeLessThanOrEqualTo(2 * TOTAL_LIMIT)
             .doesNotHaveDuplicates()
             .isSubsetOf(outstanding.isEmpty() ? wanted : outstanding);
         outstanding.addAll(sent);

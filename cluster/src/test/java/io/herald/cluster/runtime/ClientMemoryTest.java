@@ -247,7 +247,7 @@ class ClientMemoryTest {
         !readers.isEmpty() && sum + readers.element().wanted <= memory.bytesMax() / 4 * 3;
     if (memory.bytes() != sum || isPublisherStuck || isReaderStuck) {
       throw new AssertionError(
-          "%d bytes counted, %d held; stuck: %b %b; replay with -Dherald.model.seed=%d"
+          "%d bytes counted, %d used; stuck: %b %b; replay with -Dherald.model.seed=%d"
               .formatted(memory.bytes(), sum, isPublisherStuck, isReaderStuck, SEED));
     }
   }

@@ -125,11 +125,11 @@ public final class RegexSet {
   private void reserve(String regex) {
     if (highestCodePoint(regex) > limits.caseFoldedMax() && IGNORES_CASE.matcher(regex).find()) {
       throw rejected(
-          "with (?i), it may only have characters up to U+%04X".formatted(limits.caseFoldedMax()));
+          "(?i) supports only characters up to U+%04X".formatted(limits.caseFoldedMax()));
     }
     if (regex.length() > LENGTH_MAX || !fits(regex)) {
       throw rejected(
-          ("too large; it may have %d characters and %d operators, with repetitions" + " expanded")
+          "too large; it may have %d characters and %d operators, with repetitions expanded"
               .formatted(limits.charactersMax(), Math.min(limits.charactersMax(), OPERATORS_MAX)));
     }
   }

@@ -8,7 +8,7 @@ public final class UntrustedJson {
 
   /**
    * Returns a new factory whose parsers retain nothing. By default a factory caches thousands of
-   * field names of up to 50,000 characters each, which is more than a small heap holds.
+   * field names of up to 50,000 characters each, which is more than fits in a small heap.
    */
   public static JsonFactory factory() {
     return JsonFactory.builder().disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES).build();

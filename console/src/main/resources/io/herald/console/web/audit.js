@@ -8,13 +8,13 @@ export const view = page => `audit?${query({filter: page.query.filter, offset: p
 
 export function draw(page, data) {
   return html`<div class="title"><h1>Audit</h1>${filter(page)}</div>
-    ${!data ? nothing : data.deeds.length ? html`<div class="scroll"><table>
+    ${!data ? nothing : data.actions.length ? html`<div class="scroll"><table>
       <thead><tr><th>Time</th><th>Action</th><th class="wide">From</th></tr></thead>
-      <tbody>${data.deeds.map(deed => html`<tr>
-        <td>${time(deed.at)}</td>
-        <td class="name ${deed.rejected ? 'urgent' : ''}">${deed.text}</td>
-        <td class="wide soft">${deed.from}</td></tr>`)}</tbody></table></div>
-      ${pager(page, data.total, data.deeds.length)}`
+      <tbody>${data.actions.map(action => html`<tr>
+        <td>${time(action.at)}</td>
+        <td class="name ${action.rejected ? 'urgent' : ''}">${action.text}</td>
+        <td class="wide soft">${action.from}</td></tr>`)}</tbody></table></div>
+      ${pager(page, data.total, data.actions.length)}`
       : html`<p class="soft">${page.query.filter ? `No changes match “${page.query.filter}”.` : 'No changes since the nodes started.'}</p>`}
     <p class="soft">Only recent changes are shown here. The node logs contain all of them, under the <code>audit</code> logger.</p>`;
 }

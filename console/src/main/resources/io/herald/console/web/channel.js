@@ -60,7 +60,18 @@ export function draw(page, data) {
       .filter(([each]) => !isNsqdOnly(data) || each === '' || each === 'nodes')
       .map(([each, label]) => html`<a href=${`topics/${path(topic, name)}${each && `?tab=${each}`}`}
         aria-current=${tab === each ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${tab === 'replay' ? replay(page) : tab === 'nodes' ? parts(data.parts, ['Received', part => rate(part.received_per_second)]) : tab === 'settings' ? settings(page, {topic, channel: name}) : tab === 'dead' ? deadLetters(page) : tab === 'keys' ? keys(page, channel) : PEEKS.includes(tab) ? peek(page, data, tab) : consumers(page, data)}`;
+    ${tabContent(page, data, tab, {topic, channel: name})}`;
+}
+
+function tabContent(page, data, tab, names) {
+  switch (tab) {
+    case 'replay': return replay(page);
+    case 'nodes': return parts(data.parts, ['Received', part => rate(part.received_per_second)]);
+    case 'settings': return settings(page, names);
+    case 'dead': return deadLetters(page);
+    case 'keys': return keys(page, data.channel);
+    default: return PEEKS.includes(tab) ? peek(page, data, tab) : consumers(page, data);
+  }
 }
 
 /** Blocked keys and the read-ahead limit have their own notices, which name the key. */

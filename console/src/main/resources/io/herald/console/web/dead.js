@@ -197,10 +197,13 @@ function channelFailure(page, message, channel) {
   if (!poll.value && !poll.failure) return nothing;
   const waiting = poll.value?.messages.find(letter => letter.timestamp === message.timestamp);
   poll.letter = waiting ?? poll.letter; // keep showing the reason after a redrive
+  return failure(page, names, poll.letter, waiting ? '' : whyNotFound(poll), nothing);
+}
+
+function whyNotFound(poll) {
   const trouble = poll.failure?.message ?? unanswered(poll.value);
-  const note = waiting ? '' : trouble ? `The dead letter cannot be read: ${trouble}`
-    : poll.value.next ? 'The dead letter is not among the oldest ones, which are all that this page searches.' : GONE;
-  return failure(page, names, poll.letter, note, nothing);
+  if (trouble) return `The dead letter cannot be read: ${trouble}`;
+  return poll.value.next ? 'The dead letter is not among the oldest ones, which are all that this page searches.' : GONE;
 }
 
 const UNFINISHED = ['held', 'unread', 'waiting', 'waiting_for_key', 'blocked', 'fetching', 'in_flight', 'deferred', 'dead_lettering'];

@@ -59,7 +59,8 @@ function nameOf(data, address) {
 
 function status(data, {member, node, stored, groups}) {
   const isUp = !member || member.reachable;
-  const contact = !isUp ? member.status : !node ? 'up, no statistics' : node.health === 'OK' ? 'up' : 'up, unhealthy';
+  const health = node?.health === 'OK' ? 'up' : `up, ${node ? 'unhealthy' : 'no statistics'}`;
+  const contact = isUp ? health : member.status;
   const silence = !isUp && stored?.silent_seconds ? ` for ${duration(stored.silent_seconds * 1000)}` : '';
   const plan = stored && stored.state !== 'active' ? `, ${stored.state}` : '';
   const isDone = !groups.length && data.groups.every(group => group.leader); // a silent group may still need it
@@ -155,7 +156,7 @@ async function recover(page, data) {
     text: `Nothing has changed yet. ${lost && `If you can start ${silent.map(address => nameOf(data, address)).join(' or ')
     } with its data, do that instead. After the recovery, a lost node can only rejoin with a new data directory.`}`,
     fields: html`<div class="plan">${plan.groups.map(group => html`<p><b>Group ${group.number}</b> restarts on ${nameOf(data, group.address)}. ${
-      group.has_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It holds no messages.'}
+      group.has_messages ? `${LOSSES[group.source]}: ${group.topics.join(', ') || 'none are known'}.` : 'It stores no messages.'}
       ${group.has_messages ? (group.replicas ?? []).map(replica => `The replica on ${nameOf(data, replica.address)} is ${replica.source}, with ${
         bytes(replica.bytes)}${replica.last_index < 0 ? '' : ` and entries up to ${replica.last_index} of term ${replica.last_term}`}. `) : nothing}</p>`)}</div>
       <p>Topics that were created just before the failure may be lost without being listed.

@@ -6,7 +6,7 @@ import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, contentFilter, en
 import {settings} from './settings.js';
 
 const KEPT = 200;
-const LOUDEST = 10;
+const BUSIEST = 10;
 const TABS = {'': 'Messages', search: 'Search', publishers: 'Publishers', partitions: 'Nodes', settings: 'Settings'};
 
 export const title = page => page.names[0];
@@ -160,7 +160,7 @@ function publishers(page, data) {
   const {traffic, connected, others} = state.publishers;
   const rest = Object.entries(others);
   return html`
-    ${traffic ? loudest(traffic) : nothing}
+    ${traffic ? busiest(traffic) : nothing}
     ${connected.length ? html`<div class="scroll"><table>
       <thead><tr><th>Client</th><th>Address</th><th class="wide">Node</th><th class="n">Published</th><th class="n wide">Connected</th></tr></thead>
       <tbody>${connected.map(client => html`<tr>
@@ -176,15 +176,15 @@ function publishers(page, data) {
 }
 
 /** The publishers with the highest rates, and what the topic's publish limit has done. */
-function loudest(traffic) {
+function busiest(traffic) {
   const total = traffic.publishers.reduce((sum, each) => sum + each.messages_per_second, 0);
   const limited = ['delayed', 'rejected', 'overflowed'].filter(what => traffic[`${what}_count`])
     .map(what => `${count(traffic[`${what}_count`])} ${what}`);
   return html`
-    <h2>Loudest in the last 20 seconds</h2>
-    ${traffic.publishers.length ? html`<div class="scroll"><table aria-label="Loudest publishers">
+    <h2>Busiest in the last 20 seconds</h2>
+    ${traffic.publishers.length ? html`<div class="scroll"><table aria-label="Busiest publishers">
       <thead><tr><th>Publisher</th><th class="wide">Address</th><th class="n">Messages</th><th class="n">Bytes</th><th class="n wide">Share</th></tr></thead>
-      <tbody>${traffic.publishers.slice(0, LOUDEST).map(each => html`<tr>
+      <tbody>${traffic.publishers.slice(0, BUSIEST).map(each => html`<tr>
         <td class="name">${each.publisher}${each.limited ? html`<span class="mark urgent">over the limit</span>` : nothing}</td>
         <td class="wide">${each.address}</td>
         <td class="n">${rate(each.messages_per_second)}</td>

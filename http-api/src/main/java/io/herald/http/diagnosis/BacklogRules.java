@@ -274,7 +274,7 @@ record BacklogRules(ChannelState state, Instant now) {
     long waiting = state.sum(ChannelPart::waiting);
     String messages = count(waiting, "message");
     String has = "has " + messages + " waiting";
-    String holds = has + " and " + grouped(state.sum(ChannelPart::inFlight)) + " in flight";
+    String hasInFlight = has + " and " + grouped(state.sum(ChannelPart::inFlight)) + " in flight";
     return switch (cause) {
       case PARTITION_UNAVAILABLE ->
           hasUnavailablePartitions()
@@ -283,7 +283,7 @@ record BacklogRules(ChannelState state, Instant now) {
               : has + ", because a partition is not ready or cannot write to the store";
       case TOPIC_PAUSED -> has + ", because its topic is paused";
       case PAUSED -> "is paused, with " + messages + " waiting";
-      case DEAD_LETTERS -> "holds " + count(waiting, "dead letter");
+      case DEAD_LETTERS -> "has " + count(waiting, "dead letter");
       case BLOCKED_KEYS ->
           "has %s and %s waiting"
               .formatted(count(state.value(Count.BLOCKED_KEYS), "blocked " + unit()), messages);
@@ -292,7 +292,7 @@ record BacklogRules(ChannelState state, Instant now) {
       case READ_AHEAD_LIMIT ->
           "has stopped reading ahead, because too many of its " + messages + " wait for their keys";
       case NOT_READY -> has + ", because its consumers are not ready (RDY 0) or are backing off";
-      case TIMEOUTS -> holds + ", and its messages are timing out";
+      case TIMEOUTS -> hasInFlight + ", and its messages are timing out";
       case REQUEUES ->
           "%s and %s deferred, and its consumers requeue at least as many as they finish"
               .formatted(has, grouped(state.value(Count.DEFERRED)));
@@ -301,8 +301,8 @@ record BacklogRules(ChannelState state, Instant now) {
       case DEAD_LETTER_TOPIC -> has + ", and its dead-letter topic has not accepted some of them";
       case BUSY_KEYS -> has + " behind earlier ones of the same " + unit();
       case FILTERED -> has + " that the filters of its ready consumers do not match";
-      case IN_FLIGHT_LIMIT -> holds + ", and its consumers are at their in-flight limit";
-      case SLOW_CONSUMERS -> holds + ", and its consumers are not keeping up";
+      case IN_FLIGHT_LIMIT -> hasInFlight + ", and its consumers are at their in-flight limit";
+      case SLOW_CONSUMERS -> hasInFlight + ", and its consumers are not keeping up";
       case OLD_MESSAGE -> "is keeping up, but its consumers have left a message unfinished";
       case UNKNOWN -> has + ", and the statistics do not show why";
       case CATCHING_UP -> has + " and is catching up";

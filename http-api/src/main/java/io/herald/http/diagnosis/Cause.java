@@ -9,7 +9,7 @@ public enum Cause {
       "Run herald cluster status, and restart the missing nodes or repair the store."),
   TOPIC_PAUSED("To resume, run herald topic unpause TOPIC."),
   PAUSED("To resume, run herald channel unpause CHANNEL."),
-  /** The channel holds dead letters until they are redriven. */
+  /** The channel stores dead letters until they are redriven. */
   DEAD_LETTERS("Fix the consumer, then run herald redrive for their original channel."),
   BLOCKED_KEYS("Fix the consumer, then run herald channel unblock CHANNEL with --retry or --skip."),
   NO_CONSUMER("Start a consumer, or delete the channel if it is unused."),

@@ -87,7 +87,7 @@ public final class MetricsPage implements Iterator<byte[]> {
       List.of(
           LimitMetric.counter(
               "herald_topic_limit_delayed_messages",
-              "Messages that were held because they exceeded the publish limit.",
+              "Messages that were delayed because they exceeded the publish limit.",
               TopicTraffic.Counts::delayedCount),
           LimitMetric.counter(
               "herald_topic_limit_rejected_messages",

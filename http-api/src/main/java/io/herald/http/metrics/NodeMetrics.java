@@ -185,7 +185,7 @@ public final class NodeMetrics {
         addCompression(disk);
       }
       String help =
-          "1 while the node hands off its topics to other nodes because its disk is" + " slow.";
+          "1 while the node hands off its topics to other nodes because its disk is slow.";
       disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
     }
 
@@ -279,8 +279,7 @@ public final class NodeMetrics {
       all.add(byStatus.build());
       gauge(
           "herald_cluster_unreachable_members",
-          "Cluster members that are not responding. They count until they return or"
-              + " are removed.",
+          "Cluster members that are not responding. They count until they return or are removed.",
           view.members().stream().filter(member -> !member.reachable()).count());
       view.inSyncReplicas()
           .ifPresent(

@@ -178,8 +178,8 @@ public final class HttpError extends RuntimeException {
     if (cause instanceof HttpError error) {
       return error;
     }
-    if (cause instanceof BrokerException rejection) {
-      return ofBroker(rejection);
+    if (cause instanceof BrokerException fromBroker) {
+      return ofBroker(fromBroker);
     }
     if (cause instanceof PublishLimitException limit) {
       HttpError error = new HttpError(429, "RATE_LIMITED", limit.getMessage());
@@ -189,8 +189,7 @@ public final class HttpError extends RuntimeException {
     if (cause instanceof EntityStreamSizeException) {
       return new HttpError(413, "BODY_TOO_BIG");
     }
-    if (cause
-        instanceof EntityStreamException) { // malformed chunks, or a client that has disconnected
+    if (cause instanceof EntityStreamException) { // malformed chunks, or a disconnected client
       return new HttpError(400, "INVALID_REQUEST");
     }
     if (cause instanceof TimeoutException) {
@@ -210,23 +209,23 @@ public final class HttpError extends RuntimeException {
         : failure;
   }
 
-  private static HttpError ofBroker(BrokerException rejection) {
-    String reason = rejection.reason().name();
-    return switch (rejection.reason()) {
+  private static HttpError ofBroker(BrokerException failure) {
+    String reason = failure.reason().name();
+    return switch (failure.reason()) {
       case TOPIC_NOT_FOUND, CHANNEL_NOT_FOUND -> new HttpError(404, reason);
-      case INVALID -> invalid(rejection.getMessage());
-      case FORBIDDEN -> new HttpError(403, reason, rejection.getMessage());
+      case INVALID -> invalid(failure.getMessage());
+      case FORBIDDEN -> new HttpError(403, reason, failure.getMessage());
       case CHANNEL_EXISTS -> new HttpError(409, reason);
       case CONFIRMATION_REQUIRED, DIFFERENT_ARCHIVE ->
-          new HttpError(409, reason + " - " + rejection.getMessage());
+          new HttpError(409, reason + " - " + failure.getMessage());
       case PARTITION_NOT_FOUND, MESSAGE_NOT_FOUND, MESSAGE_NOT_DEFERRED, MESSAGE_NOT_BLOCKED ->
-          new HttpError(404, reason, rejection.getMessage());
+          new HttpError(404, reason, failure.getMessage());
       case NOT_ORDERED -> new HttpError(409, "TOPIC_NOT_ORDERED");
       case EXITING -> new HttpError(503, reason);
-      case OUTCOME_UNKNOWN -> new HttpError(504, reason, rejection.getMessage());
+      case OUTCOME_UNKNOWN -> new HttpError(504, reason, failure.getMessage());
         // nsqd has no code for these, so the message is the reason
       case NOT_STORED, NOT_AVAILABLE, TOO_MANY_CONSUMERS ->
-          new HttpError(503, reason, rejection.getMessage());
+          new HttpError(503, reason, failure.getMessage());
     };
   }
 }

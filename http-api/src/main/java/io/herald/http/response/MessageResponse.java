@@ -292,7 +292,7 @@ public record MessageResponse(
       String state,
       @JsonInclude(NON_NULL) Integer attempts,
       @JsonInclude(NON_NULL) Instant deferredUntil,
-      @JsonUnwrapped Holder holder,
+      @JsonUnwrapped Consumer consumer,
       @JsonUnwrapped Finish finish) {
     public static MessageState of(ChannelTrace trace) {
       String state = trace.word();
@@ -302,7 +302,7 @@ public record MessageResponse(
         case WAITING, WAITING_FOR_KEY, BLOCKED, FETCHING, DEAD_LETTERING ->
             new MessageState(state, attempts, null, null, null);
         case DEFERRED -> new MessageState(state, attempts, until, null, null);
-        case IN_FLIGHT -> new MessageState(state, attempts, null, Holder.of(trace, until), null);
+        case IN_FLIGHT -> new MessageState(state, attempts, null, Consumer.of(trace, until), null);
         case FINISHED -> ended(trace);
           // only the state is recorded, or nothing has happened to it here
         case DEAD_LETTERED, EXPIRED, UNREAD, HELD, BEFORE_START, OTHER_CHANNEL ->
@@ -334,27 +334,28 @@ public record MessageResponse(
   }
 
   /**
-   * Where the message that holds a key is. Consoles read this from other nodes, so it keeps to the
+   * Where the current message of a key is. Consoles read this from other nodes, so it keeps to the
    * states that every release knows.
    */
   public record Place(
       State state,
       @JsonInclude(NON_NULL) Integer attempts,
       @JsonInclude(NON_NULL) Instant deferredUntil,
-      @JsonUnwrapped Holder holder,
+      @JsonUnwrapped Consumer consumer,
       @JsonUnwrapped Finish finish) {
     public static Place of(ChannelTrace trace) {
       MessageState at = MessageState.of(trace);
-      return new Place(trace.state(), at.attempts(), at.deferredUntil(), at.holder(), at.finish());
+      return new Place(
+          trace.state(), at.attempts(), at.deferredUntil(), at.consumer(), at.finish());
     }
   }
 
   /** The client that has a message in flight. */
   @JsonInclude(NON_NULL)
-  public record Holder(
+  public record Consumer(
       String clientId, String hostname, String remoteAddress, Instant since, Instant deadline) {
-    private static Holder of(ChannelTrace trace, Instant deadline) {
-      return new Holder(
+    private static Consumer of(ChannelTrace trace, Instant deadline) {
+      return new Consumer(
           trace.clientId(),
           trace.hostname(),
           trace.remoteAddress(),
@@ -371,7 +372,7 @@ public record MessageResponse(
    * An event in the timeline of a traced message.
    *
    * @param event a single word, such as {@code delivered}
-   * @param clientId the client that held the message; absent if none did
+   * @param clientId the consumer that received the message; absent if none did
    */
   public record TimelineEvent(
       Instant at,

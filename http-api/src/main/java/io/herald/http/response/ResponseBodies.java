@@ -56,7 +56,7 @@ public final class ResponseBodies {
    * partitions.
    *
    * @param isOrderPerNode whether other nodes may store their own part of the topic, so that order
-   *     holds only among the messages that are published to one node
+   *     applies only among the messages that are published to one node
    */
   public record TopicDescription(
       TopicName topic,

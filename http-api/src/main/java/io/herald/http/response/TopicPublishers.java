@@ -1,7 +1,7 @@
 package io.herald.http.response;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import io.herald.broker.limit.LoudestPublishers.Loud;
+import io.herald.broker.limit.BusiestPublishers.PublisherRate;
 import io.herald.broker.limit.TopicTraffic;
 import io.herald.broker.limit.TopicTraffic.Counts;
 import io.herald.protocol.name.TopicName;
@@ -13,24 +13,26 @@ import java.util.stream.Stream;
 /**
  * {@code GET /topic/publishers}: the publishes that a node receives for a topic.
  *
- * @param publishers the loudest ones, with the highest message rate first
+ * @param publishers the busiest ones, with the highest message rate first
  */
 public record TopicPublishers(
-    TopicName topic, @JsonUnwrapped Counts counts, List<Loud> publishers) {
+    TopicName topic, @JsonUnwrapped Counts counts, List<PublisherRate> publishers) {
 
   /** The traffic is null if the node has not opened the topic. */
   public static TopicPublishers of(TopicName topic, TopicTraffic traffic) {
     return traffic == null
         ? new TopicPublishers(topic, new Counts(0, 0, 0), List.of())
-        : new TopicPublishers(topic, traffic.counts(), traffic.loudest());
+        : new TopicPublishers(topic, traffic.counts(), traffic.busiest());
   }
 
   /** Adds the publishes that another node receives. */
   public TopicPublishers plus(TopicPublishers other) {
-    Map<String, Loud> byName = new LinkedHashMap<>();
+    Map<String, PublisherRate> byName = new LinkedHashMap<>();
     Stream.concat(publishers.stream(), other.publishers.stream())
-        .forEach(each -> byName.merge(each.publisher(), each, Loud::plus));
+        .forEach(each -> byName.merge(each.publisher(), each, PublisherRate::plus));
     return new TopicPublishers(
-        topic, counts.plus(other.counts), byName.values().stream().sorted(Loud.ORDER).toList());
+        topic,
+        counts.plus(other.counts),
+        byName.values().stream().sorted(PublisherRate.ORDER).toList());
   }
 }

@@ -232,10 +232,12 @@ public final class CallerBroker implements Broker {
     }
 
     private static Stream<ConfigChange> orderChanges(TopicRequest request) {
-      Stream<ConfigChange> changes =
-          request instanceof DeclareTopic declared
-              ? declared.channelChanges()
-              : request instanceof ConfigChange one ? Stream.of(one) : Stream.empty();
+      Stream<ConfigChange> changes = Stream.empty();
+      if (request instanceof DeclareTopic declared) {
+        changes = declared.channelChanges();
+      } else if (request instanceof ConfigChange one) {
+        changes = Stream.of(one);
+      }
       return changes.filter(
           change ->
               change.channel().isPresent()

@@ -22,6 +22,7 @@ import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
@@ -71,8 +72,8 @@ public final class Exchange {
    */
   private static final long UNWANTED_BYTES_MAX = 8L << 20;
 
-  /** How long a request waits for memory; shorter than the server's request-timeout. */
-  private static final FiniteDuration MEMORY_WAIT_MAX = FiniteDuration.create(30, TimeUnit.SECONDS);
+  private static final FiniteDuration MEMORY_WAIT_MAX =
+      FiniteDuration.create(Timeouts.HTTP_STEP.toSeconds(), TimeUnit.SECONDS);
 
   /**
    * The compression ratio that a reservation assumes. It is about twice that of typical logs,
@@ -92,9 +93,9 @@ public final class Exchange {
   private ClientMemory memory;
   private QueryParameters query;
   private boolean bodyTaken;
-  private volatile boolean isBodyHeld; // it has had to wait for memory
+  private volatile boolean isBodyDelayed; // it has had to wait for memory
   private HeapBudget.Reservation reservation; // null = none yet
-  private boolean isHolding; // holds memory from the response queue
+  private boolean hasResponseMemory; // reserved from the response queue
   private long decodedBytes; // 0 unless the body has been decompressed
   private long fanOutBytes;
   private volatile Caller caller;
@@ -356,7 +357,7 @@ public final class Exchange {
 
   /**
    * Like {@link #expectedBytes(long)}, with an estimate for a chunked body. A request that may have
-   * to {@link #grow} must reserve over four times what it holds by then, or it can be rejected.
+   * to {@link #grow} must reserve over four times what it uses by then, or it can be rejected.
    */
   public long expectedBytes(long bytesMax, long chunkedBytes) {
     long sent = contentLength().orElse(Math.min(bytesMax, chunkedBytes));
@@ -371,7 +372,7 @@ public final class Exchange {
   /**
    * Reads and decompresses a small body, and rejects a larger one with {@code tooLong}. The body is
    * charged only while it arrives, so a route that retains it or its parsed form must use {@link
-   * #holding}.
+   * #withMemory}.
    */
   public CompletionStage<byte[]> body(long bytesMax, HttpError tooLong) {
     return body(bytesMax, tooLong, Exchange::asPublish);
@@ -448,7 +449,7 @@ public final class Exchange {
           place -> decompress(bytesMax, extraBytes, tooLong, heapBytes));
     }
     long limit =
-        Math.min(bytesMax + extraBytes, runtime.memory().bytesMax() / 2); // it is held twice
+        Math.min(bytesMax + extraBytes, runtime.memory().bytesMax() / 2); // it is buffered twice
     HttpError overLimit = limit < bytesMax + extraBytes ? HttpError.tooBigForMemory() : tooLong;
     long sentMax = ContentCoding.encodedBytesMax(Math.min(limit, bytesMax));
     if (contentLength().orElse(0) > sentMax) {
@@ -487,16 +488,16 @@ public final class Exchange {
   /**
    * Extends the request's reservation to this size, waiting if necessary.
    *
-   * @param held the bytes that the request uses meanwhile
+   * @param usedBytes the bytes that the request uses meanwhile
    */
-  public CompletionStage<Done> grow(long bytes, long held) {
+  public CompletionStage<Done> grow(long bytes, long usedBytes) {
     if (reservation.covers(bytes)) {
       return DONE;
     }
     CompletableFuture<Done> grown = new CompletableFuture<>();
     Runnable onAdmitted =
         () -> runtime.executor().execute(() -> grown.complete(Done.getInstance()));
-    if (!reservation.awaitGrowth(bytes, Math.max(held, decodedBytes), onAdmitted)) {
+    if (!reservation.awaitGrowth(bytes, Math.max(usedBytes, decodedBytes), onAdmitted)) {
       return CompletableFuture.failedStage(HttpError.lowOnMemory());
     }
     limitWait(runtime.memory().publishes(), () -> {}, new AtomicBoolean(true), grown);
@@ -554,7 +555,7 @@ public final class Exchange {
             Runnable::run) // otherwise later stages run in the common pool, as with any Akka stage
         .thenApply(
             done -> {
-              if (isBodyHeld && cancellation().has(Signal.INPUT_ENDED)) {
+              if (isBodyDelayed && cancellation().has(Signal.INPUT_ENDED)) {
                 throw HttpError.lowOnMemory(); // the end of the input was hidden behind the body
               }
               return done;
@@ -607,7 +608,8 @@ public final class Exchange {
     if (queue.rejects(bytes)) {
       throw HttpError.lowOnMemory();
     }
-    isHolding |= bytes > ClientMemory.SMALL_BYTES && line.equals(runtime.memory().responses());
+    hasResponseMemory |=
+        bytes > ClientMemory.SMALL_BYTES && line.equals(runtime.memory().responses());
     CompletableFuture<T> answer = new CompletableFuture<>();
     AtomicBoolean isWaiting = new AtomicBoolean(true);
     var unused =
@@ -645,15 +647,15 @@ public final class Exchange {
    * @param work parses the request; whatever it captures is not counted while it is queued
    * @throws HttpError as for {@link #spend}
    */
-  public <T> CompletionStage<T> holding(long bytes, Supplier<CompletionStage<T>> work) {
+  public <T> CompletionStage<T> withMemory(long bytes, Supplier<CompletionStage<T>> work) {
     if (bytes <= ClientMemory.SMALL_BYTES) {
       return work.get();
     }
-    if (!isHolding && request.getAttribute(BODY_MEMORY).isEmpty()) {
+    if (!hasResponseMemory && request.getAttribute(BODY_MEMORY).isEmpty()) {
       return spend(runtime.memory().responses(), bytes, place -> work.get());
     }
     HeapBudget budget = memory.budget();
-    if (!budget.tryTake(bytes)) { // waiting for more memory while holding some could deadlock
+    if (!budget.tryTake(bytes)) { // waiting for more memory while keeping some could deadlock
       throw HttpError.lowOnMemory();
     }
     return CompletableFuture.completedFuture(work)
@@ -676,8 +678,8 @@ public final class Exchange {
         };
     Cancellable timer = runtime.materializer().scheduleOnce(MEMORY_WAIT_MAX, late);
     var unused = answer.whenComplete((done, failure) -> timer.cancel());
-    isBodyHeld = line.equals(runtime.memory().publishes());
-    cancellation().during(answer, isBodyHeld ? Signal.INPUT_ENDED : Signal.CLOSED, late);
+    isBodyDelayed = line.equals(runtime.memory().publishes());
+    cancellation().during(answer, isBodyDelayed ? Signal.INPUT_ENDED : Signal.CLOSED, late);
   }
 
   /** Charges the bytes of heap that a streamed response retains, until it has been sent. */

@@ -130,7 +130,7 @@ public final class HttpGate {
 
   /**
    * Wraps a site so that the auth servers are asked about each request whose bearer token is not in
-   * the callers file. Their responses are not cached, because HTTP has no session to hold them.
+   * the callers file. Their responses are not cached, because HTTP has no session to store them in.
    */
   public HttpSite askingAuthServers(HttpSite site, HttpRuntime runtime) {
     if (isOpen()) {

@@ -103,7 +103,7 @@ final class OpenApiDocument {
   private ArrayNode parameters(JsonNode declared) {
     ObjectNode query = declared.has("query") ? declared.get("query").deepCopy() : object();
     if (isForCluster) {
-      query.put("cluster", "enum(true) Send the request to all nodes that are concerned.");
+      query.put("cluster", "enum(true) Send the request to all affected nodes.");
       query.put("node?", "string Send it only to this node, as `BROADCAST_ADDRESS:HTTP_PORT`.");
     }
     Map<String, JsonNode> byLocation = new LinkedHashMap<>();
@@ -140,10 +140,9 @@ final class OpenApiDocument {
     } else {
       responses.set("200", withHeaders(success, declared.path("returnsHeaders")));
     }
+    String errorType = declared.has("origin") && !isForCluster ? "NsqError" : "Error";
     JsonNode error =
-        declared.has("errorBody")
-            ? declared.get("errorBody")
-            : object().put(JSON, declared.has("origin") && !isForCluster ? "NsqError" : "Error");
+        declared.has("errorBody") ? declared.get("errorBody") : object().put(JSON, errorType);
     for (Map.Entry<String, JsonNode> each : declared.path("errors").properties()) {
       JsonNode codes = each.getValue();
       responses.set(
@@ -165,7 +164,7 @@ final class OpenApiDocument {
     return response;
   }
 
-  /** The response that holds each node's own response. */
+  /** The response that contains each node's own response. */
   private ObjectNode ofAllNodes(ObjectNode ofOne, boolean mayBeEmpty, String description) {
     List<JsonNode> forms = new ArrayList<>(ofOne.path("content").findValues(SCHEMA));
     if (mayBeEmpty) {
@@ -187,18 +186,18 @@ final class OpenApiDocument {
    * @param declared a type for JSON, types by media type, or missing if there is no content
    */
   private ObjectNode content(JsonNode declared, String fallbackDescription) {
-    ObjectNode holder = object().put(DESCRIPTION, fallbackDescription);
+    ObjectNode response = object().put(DESCRIPTION, fallbackDescription);
     List<String> descriptions = new ArrayList<>();
     JsonNode byMediaType = declared.isTextual() ? object().set(JSON, declared) : declared;
     for (Member each : members(byMediaType)) {
       if (each.schema.has(DESCRIPTION)) {
         descriptions.add(each.schema.remove(DESCRIPTION).asText());
       }
-      holder.withObjectProperty("content").putObject(each.name).set(SCHEMA, each.schema);
+      response.withObjectProperty("content").putObject(each.name).set(SCHEMA, each.schema);
     }
     return descriptions.isEmpty()
-        ? holder
-        : holder.put(DESCRIPTION, String.join(" ", descriptions));
+        ? response
+        : response.put(DESCRIPTION, String.join(" ", descriptions));
   }
 
   private List<Member> members(JsonNode lines) {

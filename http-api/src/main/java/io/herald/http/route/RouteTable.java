@@ -112,7 +112,7 @@ public class RouteTable implements HttpSite {
     /** Handles a query once memory for its response is reserved. */
     CompletionStage<HttpResponse> answer(Exchange exchange) {
       if (!isQuery(exchange)) {
-        return exchange.holding(exchange.fanOutBytes(), () -> begin(exchange));
+        return exchange.withMemory(exchange.fanOutBytes(), () -> begin(exchange));
       }
       boolean hasBodies =
           access == Access.SEARCH_TOPIC && exchange.queryOrEmpty("body").equals("full");
@@ -252,7 +252,7 @@ public class RouteTable implements HttpSite {
                     .thenCompose(
                         body -> {
                           authorize(exchange, others, body);
-                          return exchange.holding(
+                          return exchange.withMemory(
                               exchange.fanOutBytes(),
                               () -> action.apply(exchange, body).thenApply(Object.class::cast));
                         }));
@@ -281,9 +281,10 @@ public class RouteTable implements HttpSite {
   }
 
   private static HttpResponse response(Object answer) {
-    return answer instanceof HttpResponse made
-        ? made
-        : answer instanceof Done ? Responses.done() : Responses.json(answer);
+    if (answer instanceof HttpResponse made) {
+      return made;
+    }
+    return answer instanceof Done ? Responses.done() : Responses.json(answer);
   }
 
   private RouteTable add(String method, String path, Route route) {

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Admits connections up to the limit, and while there is memory for them. Otherwise, it accepts one
- * more and holds it until another closes, accepting no others in the meantime.
+ * more and makes it wait until another closes, accepting no others in the meantime.
  */
 final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);

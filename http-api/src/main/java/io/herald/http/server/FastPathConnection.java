@@ -199,7 +199,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     connection.client(fastPath.broker().stats()).published(topic, messages.count());
     unread.skipBytes(run.bytes());
     if (!unread.isReadable()) {
-      forgetUnread(); // an idle connection holds no buffer
+      forgetUnread(); // an idle connection has no buffer
     }
     // Wait until the event loop has read all its sockets, so that their messages are stored
     // together.
@@ -237,7 +237,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       if (failure == null) {
         FastPathResponse.writeOk(answers, published.firstId() + run.first(n), header);
       } else {
-        answers.writeBytes(FastPathResponse.bytes(rejection(failure), header));
+        answers.writeBytes(FastPathResponse.bytes(errorResponse(failure), header));
       }
     }
     run.forget();
@@ -264,7 +264,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     probe.run();
   }
 
-  private HttpResponse rejection(Throwable failure) {
+  private HttpResponse errorResponse(Throwable failure) {
     HttpError error = HttpError.of(failure);
     if (error.status() == 500) {
       LOG.error(
@@ -327,7 +327,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   }
 
   private void answerLate() {
-    byte[] late = FastPathResponse.bytes(rejection(HttpError.timedOut(false)), "");
+    byte[] late = FastPathResponse.bytes(errorResponse(HttpError.timedOut(false)), "");
     connection.watch().responding();
     write(Unpooled.wrappedBuffer(late));
     close();

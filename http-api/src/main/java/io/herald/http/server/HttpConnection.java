@@ -170,7 +170,7 @@ public final class HttpConnection {
     }
   }
 
-  /** Charges what the connection holds to the owner of this view. */
+  /** Charges the connection's buffers to the owner of this view. */
   public synchronized void chargeTo(ClientMemory view) {
     memory.budget().transfer(countedBytes, view.budget());
     memory = view;
@@ -183,13 +183,13 @@ public final class HttpConnection {
 
   /** Counts a new response of this size as unread. */
   synchronized void addUnread(long bytes) {
-    hold(unreadBytes + bytes);
+    chargeUnread(unreadBytes + bytes);
   }
 
   /** Records bytes that were passed to the socket, which may not have sent them yet. */
   synchronized void writes(long bytes) {
     writes += bytes > 0 ? 1 : 0;
-    hold(socket.isWritable() ? 0 : Math.max(unreadBytes, bytes));
+    chargeUnread(socket.isWritable() ? 0 : Math.max(unreadBytes, bytes));
   }
 
   /**
@@ -197,7 +197,7 @@ public final class HttpConnection {
    * added while the budget is overdrawn, because a response may have no reservation, or one that is
    * too small.
    */
-  private void hold(long unread) {
+  private void chargeUnread(long unread) {
     if (unread > Math.max(unreadBytes, ClientMemory.SMALL_BYTES) && memory.isOverdrawn()) {
       evict(Reason.MEMORY);
     }
@@ -355,7 +355,7 @@ public final class HttpConnection {
           switch (reason) {
             case SLOW_REQUEST -> "sent no request, or sent it too slowly (--first-command-timeout)";
             case CONNECTION_LIMIT -> "was idle while all connections were in use";
-            default -> "held a large request or response while this node was low on memory";
+            default -> "had a large request or response while this node was low on memory";
           };
       rejections.record(port, reason, "", SocketName.of(peer), why);
       abort();

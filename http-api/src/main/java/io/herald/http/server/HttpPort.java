@@ -100,9 +100,10 @@ public enum HttpPort {
       case NSQD_TLS -> settings.tls().isEnabled() ? Scheme.HTTPS : Scheme.CLOSED;
       case LOOKUP -> {
         boolean isSecret = callers == Auth.TOKEN && required == Required.TRUE;
-        yield callers == Auth.CERTIFICATE || isSecret
-            ? Scheme.HTTPS
-            : ofNsqClients == Scheme.HTTPS ? Scheme.HTTPS_TO_CHANGE : Scheme.HTTP;
+        if (callers == Auth.CERTIFICATE || isSecret) {
+          yield Scheme.HTTPS;
+        }
+        yield ofNsqClients == Scheme.HTTPS ? Scheme.HTTPS_TO_CHANGE : Scheme.HTTP;
       }
       case CONSOLE -> ofNsqClients;
     };

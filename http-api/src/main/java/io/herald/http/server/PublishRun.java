@@ -336,7 +336,7 @@ final class PublishRun {
     private int end; // end of the head, before its empty line
     private byte[] topicBytes = {};
     private TopicName topic;
-    private boolean isBatch; // the body holds several messages: /mpub
+    private boolean isBatch; // the body has several messages: /mpub
     private boolean isBinary; // in the format of MPUB, instead of one message per line
     private boolean isHttp10;
     private boolean keepAlive; // the connection stays open after the response

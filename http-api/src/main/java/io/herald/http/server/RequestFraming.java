@@ -33,7 +33,7 @@ import javax.net.ssl.SSLSession;
  * guessed. A bad head is replaced with one to which Akka responds with 400. A bad chunk is replaced
  * with a final chunk whose extension {@link ConnectionGuard} recognizes. No further input reaches
  * Akka. Heads are forwarded once they are complete. Bodies are forwarded as they arrive, and chunks
- * in pieces, so that Akka never holds a whole chunk; chunk extensions and trailers are dropped.
+ * in pieces, so that Akka never buffers a whole chunk; chunk extensions and trailers are dropped.
  * {@link PublishRun} accepts only requests that follow these rules.
  *
  * <p>Header values may contain any byte above 127. Invalid UTF-8 is replaced with U+FFFD, because
@@ -101,7 +101,7 @@ final class RequestFraming {
   private static final int HEADS_AT_ONCE_MAX = 64;
 
   /**
-   * The size of the pieces that input is split into, which is too small to hold more than {@link
+   * The size of the pieces that input is split into, which is too small to contain more than {@link
    * #HEADS_AT_ONCE_MAX} requests.
    */
   private static final int PIECE_BYTES = 1024;

@@ -325,7 +325,7 @@ nsqd:
     tag: Topics
     role: read
     cluster: true
-    summary: List a topic's loudest publishers
+    summary: List a topic's busiest publishers
     description: Covers the publishes that this node receives, wherever they are stored.
     query: *topic
     returns: TopicPublishers
@@ -1181,11 +1181,11 @@ schemas:
     fields:
       topic: TopicName
       <<: &limitCounts
-        delayed_count: int64 Messages that were held because they exceeded the publish limit, since the node started.
+        delayed_count: int64 Messages that were delayed because they exceeded the publish limit, since the node started.
         rejected_count: int64 Messages that were rejected because of it, including with status 429.
         overflowed_count: int64 Messages that were sent to the overflow because of it.
-      publishers: LoudPublisher[] At most 32, with the highest message rate first.
-  LoudPublisher:
+      publishers: PublisherRate[] At most 32, with the highest message rate first.
+  PublisherRate:
     fields:
       publisher: string Its client ID or, if it has none, its IP address.
       address: string The address of its latest connection.
@@ -1197,7 +1197,7 @@ schemas:
       topic: TopicName
       paused: boolean
       ordered: boolean Whether the topic is ordered. Channels may be ordered even if it is not.
-      order_per_node: boolean Whether there are independent nodes, so that order holds only among the messages published to one node.
+      order_per_node: boolean Whether there are independent nodes, so that order applies only among the messages published to one node.
       key_partitions: integer The number of partitions that receive messages with a key.
       settings: RetentionSettings
       <<: &contents
@@ -1416,7 +1416,7 @@ schemas:
       finish_count: int64
       oldest_timestamp: int64 When the oldest unfinished message was published, in nanoseconds since 1970; 0 if there is none.
       backlog_bytes: int64
-      blocked_depth?: int64 Messages that blocked keys hold back. They are not part of `depth`.
+      blocked_depth?: int64 Messages that wait behind blocked keys. They are not part of `depth`.
       overflow_depth?: int64 The part of `depth` that has low priority; present if the topic's overflow is on this node.
       expires_timestamp?: int64 When the channel will be deleted if it stays unused, in nanoseconds since 1970.
       finish_delay?: Latency The time from when a message is published or due until it is finished.
@@ -1684,7 +1684,7 @@ schemas:
     fields:
       name: string
       address: string The cluster address.
-      status: string `up`; `unreachable` if the responding node has no contact with it; `lost` if it stopped without leaving; `away` if it holds replicas but was stopped.
+      status: string `up`; `unreachable` if the responding node has no contact with it; `lost` if it stopped without leaving; `away` if it has replicas but was stopped.
       roles: string[]
       reachable: boolean
       version: string

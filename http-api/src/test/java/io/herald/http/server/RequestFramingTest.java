@@ -173,7 +173,7 @@ public class RequestFramingTest {
   }
 
   @Test
-  void aHeadIsHeldUntilItIsCompleteOrTooLong() {
+  void aHeadIsBufferedUntilItIsCompleteOrTooLong() {
     RequestFraming framing = new RequestFraming();
     assertThat(pass(framing, POST)).isEmpty();
     String header = "X: " + "a".repeat(1000) + "\r\n";

@@ -35,7 +35,7 @@ public final class Nsqlookupds {
    */
   private static final int PINGS_TO_REGISTER = 3;
 
-  /** A connection holds the names of all topics and channels until its actor has closed it. */
+  /** A connection keeps the names of all topics and channels until its actor has closed it. */
   static final int CLOSING_MAX = 16;
 
   private static final Duration FOLLOW_INTERVAL = Duration.ofMillis(100);

@@ -23,7 +23,7 @@ public final class LedTopics {
 
   private final ProducerId self;
   private final Supplier<RegistryParts> registry;
-  private final Supplier<Set<Integer>> ownShards;
+  private final Supplier<Set<Integer>> ledShards;
   private final IntSupplier shardCount;
   private final ToIntFunction<TopicOrPartition> shardOf;
   private final Map<Integer, Long> ledAtNanos = new HashMap<>();
@@ -35,12 +35,12 @@ public final class LedTopics {
   LedTopics(
       NodeId self,
       Supplier<RegistryParts> registry,
-      Supplier<Set<Integer>> ownShards,
+      Supplier<Set<Integer>> ledShards,
       IntSupplier shardCount,
       ToIntFunction<TopicOrPartition> shardOf) {
     this.self = ProducerId.broker(self);
     this.registry = registry;
-    this.ownShards = ownShards;
+    this.ledShards = ledShards;
     this.shardCount = shardCount;
     this.seenShardCount = shardCount.getAsInt();
     this.shardOf = shardOf;
@@ -49,7 +49,7 @@ public final class LedTopics {
   /** Reports the changes since the last call; {@code nowNanos} is the monotonic clock. */
   public void update(long nowNanos, Consumer<Registration> added, Consumer<Registration> removed) {
     Set<Integer> shardsBefore = Set.copyOf(ledAtNanos.keySet());
-    ownShards.get().forEach(shard -> ledAtNanos.put(shard, nowNanos));
+    ledShards.get().forEach(shard -> ledAtNanos.put(shard, nowNanos));
     ledAtNanos.values().removeIf(then -> nowNanos - then > OVERLAP.toNanos());
     boolean haveShardsChanged = endsSplit(nowNanos) || !shardsBefore.equals(ledAtNanos.keySet());
     RegistryParts parts = registry.get();

@@ -20,7 +20,6 @@ import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -171,7 +170,7 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
     return new LedTopics(
         shared.self(),
         () -> view().parts(),
-        shared.leaders()::ownShards,
+        shared.leaders()::ledShards,
         shared.leaders()::shardCount,
         shared.leaders()::shardOf);
   }
@@ -263,7 +262,7 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
 
   /**
    * Removes an ephemeral topic that no longer runs on this node. A stopping node stays registered,
-   * so that consumers that look up the topic before the next owner is listed are directed to a
+   * so that consumers that look up the topic before the next leader is listed are directed to a
    * standby.
    */
   public void unregisterMoved(TopicName topic) {
@@ -292,9 +291,9 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   public CompletionStage<Optional<TopicResponse>> whereToConsume(
       String topic, boolean withStandby) {
     int wanted = withStandby ? RegistryView.WITH_STANDBY : 1;
-    return rejecting(topic, wanted, Set.of())
+    return unavailable(topic, wanted, Set.of())
         .thenApply(
-            rejecting -> view().whereToConsume(topic, NodeClock.instant(), rejecting, wanted));
+            unavailable -> view().whereToConsume(topic, NodeClock.instant(), unavailable, wanted));
   }
 
   /**
@@ -303,18 +302,15 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
    * for them.
    */
   public CompletionStage<Optional<PartitionMap>> partitionMap(String topic, boolean isToPublish) {
+    Function<PartitionMap.Listing, PartitionMap> toMap =
+        listing ->
+            isToPublish ? listing.toPublish(isStoreShared()) : listing.toConsume(isStoreShared());
     return (isToPublish ? whereToPublish(topic) : whereToConsume(topic, false))
         .thenCompose(
             found ->
                 found.isEmpty()
                     ? CompletableFuture.completedFuture(Optional.empty())
-                    : listing(topic, found.get())
-                        .thenApply(
-                            listing ->
-                                Optional.of(
-                                    isToPublish
-                                        ? listing.toPublish(isStoreShared())
-                                        : listing.toConsume(isStoreShared()))));
+                    : listing(topic, found.get()).thenApply(toMap).thenApply(Optional::of));
   }
 
   private CompletionStage<PartitionMap.Listing> listing(String topic, TopicResponse found) {
@@ -334,12 +330,12 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   }
 
   /** Probes the nodes that a lookup would list, and then the replacements of those that fail. */
-  private CompletionStage<Set<NodeId>> rejecting(String topic, int wanted, Set<NodeId> known) {
+  private CompletionStage<Set<NodeId>> unavailable(String topic, int wanted, Set<NodeId> known) {
     if (!isStoreShared()) {
       return CompletableFuture.completedFuture(known);
     }
-    Set<NodeId> rejecting = ConcurrentHashMap.newKeySet();
-    rejecting.addAll(known);
+    Set<NodeId> unavailable = ConcurrentHashMap.newKeySet();
+    unavailable.addAll(known);
     return CompletableFuture.allOf(
             view().brokers(topic, NodeClock.instant(), known, wanted).stream()
                 .map(ProducerId::owner)
@@ -350,15 +346,15 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
                             .thenAccept(
                                 yes -> {
                                   if (!yes) {
-                                    rejecting.add(node);
+                                    unavailable.add(node);
                                   }
                                 }))
                 .toArray(CompletableFuture<?>[]::new))
         .thenCompose(
             probed ->
-                rejecting.equals(known)
+                unavailable.equals(known)
                     ? CompletableFuture.completedFuture(known)
-                    : rejecting(topic, wanted, rejecting));
+                    : unavailable(topic, wanted, unavailable));
   }
 
   /** Lookups share a node's outstanding probe, so they do not wait once it is overdue. */
@@ -433,8 +429,8 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
    * is down, unreachable or stopping.
    */
   public CompletionStage<Optional<TopicResponse>> whereToPublish(String topic) {
-    return rejecting(topic, RegistryView.WITH_STANDBY, Set.of())
-        .thenApply(rejecting -> view().whereToPublish(topic, NodeClock.instant(), rejecting));
+    return unavailable(topic, RegistryView.WITH_STANDBY, Set.of())
+        .thenApply(unavailable -> view().whereToPublish(topic, NodeClock.instant(), unavailable));
   }
 
   @Override
@@ -581,42 +577,5 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
                     REPLICATOR_TIMEOUT,
                     system.scheduler()))
         .orTimeout(REPLICATOR_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-  }
-
-  /** The response to {@code GET /lookup?topic=}; producers are active and not tombstoned. */
-  public record TopicResponse(List<String> channels, List<ProducerInfo> producers) {}
-
-  /** One producer in {@code GET /nodes}, with its topics and a tombstone flag for each. */
-  public record NodeResponse(
-      ProducerInfo producer, List<String> topics, List<Boolean> tombstones) {}
-
-  /**
-   * One producer in one row of {@code GET /debug}. The ID is the producer's remote address.
-   *
-   * @param producer the nsqd
-   * @param lastUpdate time of the last PING; approximate for producers connected to another node
-   * @param tombstonedAt when it was tombstoned in this row, even if the tombstone has expired
-   */
-  public record DebugResponse(
-      ProducerInfo producer, Instant lastUpdate, Optional<Instant> tombstonedAt) {
-    /** Go's zero time in nanoseconds, which nsqlookupd prints for a time that was never set. */
-    private static final long GO_ZERO_TIME_NANOS = -6795364578871345152L;
-
-    /** The value of {@code last_update}: nanoseconds since the epoch. */
-    public long lastUpdateNanos() {
-      return nanos(lastUpdate);
-    }
-
-    /**
-     * The value of {@code tombstoned_at}: nanoseconds since the epoch, or Go's zero time if never
-     * set.
-     */
-    public long tombstonedAtNanos() {
-      return tombstonedAt.map(DebugResponse::nanos).orElse(GO_ZERO_TIME_NANOS);
-    }
-
-    private static long nanos(Instant instant) {
-      return instant.getEpochSecond() * 1_000_000_000L + instant.getNano();
-    }
   }
 }

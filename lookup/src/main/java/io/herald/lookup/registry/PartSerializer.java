@@ -133,7 +133,7 @@ public final class PartSerializer extends SerializerWithStringManifest {
     }
   }
 
-  /** Reads one part. {@code nodes} holds the nodes read so far, by index. */
+  /** Reads one part. {@code nodes} contains the nodes read so far, by index. */
   private record Reader(DataInputStream in, List<NodeId> nodes) {
 
     private Object read(Type type) throws IOException {

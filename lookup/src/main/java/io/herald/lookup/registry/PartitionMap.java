@@ -1,7 +1,7 @@
 package io.herald.lookup.registry;
 
 import io.herald.cluster.node.NodeMessage;
-import io.herald.lookup.registry.LookupRegistry.TopicResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.protocol.command.ClientCommand;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -19,7 +19,7 @@ import java.util.function.Function;
 
 /**
  * Asks Herald nodes about a topic's partitions, and replies to their queries. The registry does not
- * hold this information, because only Youzan's clients need it.
+ * store this information, because only Youzan's clients need it.
  */
 final class PartitionQueries {
   private static final String NAME = "herald-partitions";

@@ -124,7 +124,7 @@ record RegistryPart(
 
   /**
    * Drops removed rows, empty slots, expired tombstones and slots of departed nodes, once they are
-   * old enough for every node to have seen them. A removed row stays while a slot still holds
+   * old enough for every node to have seen them. A removed row stays while a slot still has
    * registrations from before its removal; otherwise they would reappear with the row.
    *
    * @param expiredTo the stamp up to which tombstones have expired

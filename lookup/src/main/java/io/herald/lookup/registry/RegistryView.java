@@ -2,6 +2,9 @@ package io.herald.lookup.registry;
 
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeId;
+import io.herald.lookup.registry.Directory.DebugResponse;
+import io.herald.lookup.registry.Directory.NodeResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -40,7 +43,7 @@ public final class RegistryView {
   private volatile TopicIndex index; // null until first used
 
   /**
-   * {@code heard} holds the time of each local producer's last PING, by serial. {@code leaders}
+   * {@code heard} has the time of each local producer's last PING, by serial. {@code leaders}
    * returns the current {@link NodeId#address} of a partition's leader.
    */
   RegistryView(
@@ -61,29 +64,28 @@ public final class RegistryView {
   }
 
   /** The producers that have a topic; empty if there is no such topic. */
-  public Optional<LookupRegistry.TopicResponse> lookup(String topic, Instant now) {
+  public Optional<TopicResponse> lookup(String topic, Instant now) {
     return answer(topic, listed(topic, now));
   }
 
   /** {@code GET /lookup}. With a shared store, the Herald nodes are those of {@link #brokers}. */
-  Optional<LookupRegistry.TopicResponse> whereToConsume(
-      String topic, Instant now, Set<NodeId> rejecting, int wanted) {
-    return answer(topic, chosen(topic, now, rejecting, wanted));
+  Optional<TopicResponse> whereToConsume(
+      String topic, Instant now, Set<NodeId> unavailable, int wanted) {
+    return answer(topic, chosen(topic, now, unavailable, wanted));
   }
 
   /** {@code GET /lookup?access=w}: excludes producers on nodes that are down or stopping. */
-  Optional<LookupRegistry.TopicResponse> whereToPublish(
-      String topic, Instant now, Set<NodeId> rejecting) {
-    Set<ProducerId> chosen = chosen(topic, now, rejecting, WITH_STANDBY);
+  Optional<TopicResponse> whereToPublish(String topic, Instant now, Set<NodeId> unavailable) {
+    Set<ProducerId> chosen = chosen(topic, now, unavailable, WITH_STANDBY);
     chosen.removeIf(id -> !nodes.serving().contains(id.owner()));
     return answer(topic, chosen);
   }
 
-  private Set<ProducerId> chosen(String topic, Instant now, Set<NodeId> rejecting, int wanted) {
+  private Set<ProducerId> chosen(String topic, Instant now, Set<NodeId> unavailable, int wanted) {
     Set<ProducerId> chosen = listed(topic, now);
     if (rules.everyNodeServes()) {
       chosen.removeIf(ProducerId::isBroker);
-      chosen.addAll(brokers(topic, now, rejecting, wanted));
+      chosen.addAll(brokers(topic, now, unavailable, wanted));
     }
     return chosen;
   }
@@ -93,16 +95,16 @@ public final class RegistryView {
    * if these are fewer than {@code wanted}. If no node accepts clients, returns all, because some
    * may only be slow. Empty if the topic does not exist, because a consumer would create it.
    *
-   * @param rejecting nodes that do not accept clients, although the cluster may not have detected
+   * @param unavailable nodes that do not accept clients, although the cluster may not have detected
    *     that yet
    */
-  List<ProducerId> brokers(String topic, Instant now, Set<NodeId> rejecting, int wanted) {
+  List<ProducerId> brokers(String topic, Instant now, Set<NodeId> unavailable, int wanted) {
     TopicRows rows = parts.topic(topic);
     if (!rows.isStored() && rows.producers(TopicRows.TOPIC, ProducerId::isBroker).isEmpty()) {
       return List.of();
     }
     List<ProducerId> chosen = new ArrayList<>(listed(topic, now));
-    chosen.removeIf(id -> !isServingBroker(id) || rejecting.contains(id.owner()));
+    chosen.removeIf(id -> !isServingBroker(id) || unavailable.contains(id.owner()));
     // This node is known to be alive. Beside a leader, all nodes must choose the same standby.
     ProducerId first = chosen.isEmpty() ? ProducerId.broker(nodes.self()) : chosen.get(0);
     List<ProducerId> standbys =
@@ -114,7 +116,7 @@ public final class RegistryView {
                     .thenComparing(Comparator.naturalOrder()))
             .toList();
     standbys.stream()
-        .filter(id -> !rejecting.contains(id.owner()))
+        .filter(id -> !unavailable.contains(id.owner()))
         .limit(Math.max(0, wanted - chosen.size()))
         .forEach(chosen::add);
     return chosen.isEmpty() ? standbys : chosen;
@@ -190,7 +192,7 @@ public final class RegistryView {
     return listed;
   }
 
-  private Optional<LookupRegistry.TopicResponse> answer(String topic, Set<ProducerId> listed) {
+  private Optional<TopicResponse> answer(String topic, Set<ProducerId> listed) {
     if (!parts.topic(topic).isShown(TopicRows.TOPIC, this::isPresent)) {
       return Optional.empty();
     }
@@ -198,7 +200,7 @@ public final class RegistryView {
     listed.forEach(id -> found.put(id, producer(id)));
 
     List<ProducerInfo> producers = eachOnce(found).values().stream().toList();
-    return Optional.of(new LookupRegistry.TopicResponse(channels(topic), producers));
+    return Optional.of(new TopicResponse(channels(topic), producers));
   }
 
   /**
@@ -298,17 +300,17 @@ public final class RegistryView {
   }
 
   /** {@code GET /nodes}: the active producers, including tombstoned ones. */
-  public List<LookupRegistry.NodeResponse> nodes(Instant now) {
+  public List<NodeResponse> nodes(Instant now) {
     return nodes(now, id -> true);
   }
 
   /** {@code GET /nodes?access=w}: excludes producers on nodes that are down or stopping. */
-  List<LookupRegistry.NodeResponse> nodesToPublish(Instant now) {
+  List<NodeResponse> nodesToPublish(Instant now) {
     return nodes(now, id -> nodes.serving().contains(id.owner()));
   }
 
-  private List<LookupRegistry.NodeResponse> nodes(Instant now, Predicate<ProducerId> isWanted) {
-    List<LookupRegistry.NodeResponse> nodes = new ArrayList<>();
+  private List<NodeResponse> nodes(Instant now, Predicate<ProducerId> isWanted) {
+    List<NodeResponse> nodes = new ArrayList<>();
     Map<ProducerId, List<TopicIndex.Produced>> stored = storedTopics(now);
     active(now, isWanted)
         .forEach(
@@ -318,7 +320,7 @@ public final class RegistryView {
                 topics.sort(Comparator.comparing(TopicIndex.Produced::topic));
               }
               nodes.add(
-                  new LookupRegistry.NodeResponse(
+                  new NodeResponse(
                       producer,
                       topics.stream().map(TopicIndex.Produced::topic).toList(),
                       topics.stream().map(topic -> isTombstoned(topic.tombstone(), now)).toList()));
@@ -345,11 +347,10 @@ public final class RegistryView {
   }
 
   /** {@code GET /debug}: each row that has producers, as {@code category:key:subkey}. */
-  public NavigableMap<String, List<LookupRegistry.DebugResponse>> debug(Instant now) {
-    NavigableMap<String, List<LookupRegistry.DebugResponse>> rows = new TreeMap<>();
+  public NavigableMap<String, List<DebugResponse>> debug(Instant now) {
+    NavigableMap<String, List<DebugResponse>> rows = new TreeMap<>();
     for (ProducerId id : presentProducers()) {
-      LookupRegistry.DebugResponse answer =
-          new LookupRegistry.DebugResponse(producer(id), lastUpdate(id, now), Optional.empty());
+      DebugResponse answer = new DebugResponse(producer(id), lastUpdate(id, now), Optional.empty());
       rows.computeIfAbsent("client::", any -> new ArrayList<>()).add(answer);
     }
     for (RegistryPart part : parts.all()) {
@@ -360,18 +361,17 @@ public final class RegistryView {
     return rows;
   }
 
-  private void debug(
-      String name, String row, Instant now, Map<String, List<LookupRegistry.DebugResponse>> rows) {
+  private void debug(String name, String row, Instant now, Map<String, List<DebugResponse>> rows) {
     TopicRows topic = parts.topic(name);
     String key = row.isEmpty() ? "topic:" + name + ":" : "channel:" + name + ":" + row;
-    List<LookupRegistry.DebugResponse> answers = new ArrayList<>();
+    List<DebugResponse> answers = new ArrayList<>();
     new TreeMap<>(producersOf(name, row))
         .forEach(
             (id, registered) -> {
               TopicRows.Tombstone tombstone =
                   row.isEmpty() ? topic.tombstone(id, registered) : null;
               answers.add(
-                  new LookupRegistry.DebugResponse(
+                  new DebugResponse(
                       producer(id),
                       lastUpdate(id, now),
                       Optional.ofNullable(tombstone)

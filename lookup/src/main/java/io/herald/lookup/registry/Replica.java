@@ -300,13 +300,13 @@ final class Replica {
     }
     write(index, slot.without(serial, stamp(index, slot.version(), now)));
     for (int part = 0; part < RegistryParts.COUNT; part++) {
-      Map<String, Set<String>> held = new HashMap<>();
+      Map<String, Set<String>> registered = new HashMap<>();
       parts
           .part(part)
           .topics()
-          .forEach((topic, rows) -> held.put(topic, rows.slot(self).rowsOf(serial)));
-      held.values().removeIf(Set::isEmpty);
-      unregister(serial, part, held, now);
+          .forEach((topic, rows) -> registered.put(topic, rows.slot(self).rowsOf(serial)));
+      registered.values().removeIf(Set::isEmpty);
+      unregister(serial, part, registered, now);
     }
     return true;
   }

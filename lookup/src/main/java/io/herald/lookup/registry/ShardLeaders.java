@@ -49,7 +49,7 @@ final class ShardLeaders {
   }
 
   /** The shards that this node leads now. */
-  Set<Integer> ownShards() {
+  Set<Integer> ledShards() {
     return IntStream.range(0, leadership.shards())
         .filter(this::isOwn)
         .boxed()

@@ -45,7 +45,7 @@ public final class LookupCommandDecoder {
   }
 
   private final String remoteAddress;
-  private final ByteArrayOutputStream held = new ByteArrayOutputStream();
+  private final ByteArrayOutputStream buffered = new ByteArrayOutputStream();
   private Expecting expecting = Expecting.MAGIC;
   private int bodyBytes;
   private boolean identified;
@@ -84,18 +84,18 @@ public final class LookupCommandDecoder {
   private void step(ByteBuffer bytes, List<LookupCommand> commands) {
     switch (expecting) {
       case MAGIC -> {
-        if (hold(bytes, SIZE_BYTES)) {
+        if (buffer(bytes, SIZE_BYTES)) {
           onMagic(taken(), commands);
         }
       }
       case LINE -> readLine(bytes, commands);
       case BODY_SIZE -> {
-        if (hold(bytes, SIZE_BYTES)) {
+        if (buffer(bytes, SIZE_BYTES)) {
           onBodySize(taken().getInt(), commands);
         }
       }
       case BODY -> {
-        if (hold(bytes, bodyBytes)) {
+        if (buffer(bytes, bodyBytes)) {
           onBody(taken().array(), commands);
         }
       }
@@ -104,16 +104,16 @@ public final class LookupCommandDecoder {
   }
 
   /** Buffers input until {@code count} bytes are available; returns true once they are. */
-  private boolean hold(ByteBuffer bytes, int count) {
-    while (held.size() < count && bytes.hasRemaining()) {
-      held.write(bytes.get());
+  private boolean buffer(ByteBuffer bytes, int count) {
+    while (buffered.size() < count && bytes.hasRemaining()) {
+      buffered.write(bytes.get());
     }
-    return held.size() == count;
+    return buffered.size() == count;
   }
 
   private ByteBuffer taken() {
-    byte[] taken = held.toByteArray();
-    held.reset();
+    byte[] taken = buffered.toByteArray();
+    buffered.reset();
     return ByteBuffer.wrap(taken);
   }
 
@@ -132,11 +132,11 @@ public final class LookupCommandDecoder {
         onLine(new String(taken().array(), StandardCharsets.ISO_8859_1), commands);
         return;
       }
-      if (held.size() == LINE_BYTES_MAX) {
+      if (buffered.size() == LINE_BYTES_MAX) {
         reject("E_INVALID line too long", commands);
         return;
       }
-      held.write(next);
+      buffered.write(next);
     }
   }
 
@@ -201,7 +201,7 @@ public final class LookupCommandDecoder {
 
   private void reject(String error, List<LookupCommand> commands) {
     expecting = Expecting.NOTHING;
-    held.reset();
+    buffered.reset();
     commands.add(new LookupCommand.Rejected(error));
   }
 }

@@ -25,6 +25,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A node registers with another node's port 4160 over real sockets. */
@@ -109,6 +110,7 @@ class NsqlookupdsTest {
   }
 
   @Test
+  @Tag("long")
   void aMisspelledHostIsReportedAsUnknown() {
     LoggingTestKit.warn("nsqlookupd no-such-host.invalid:4160: unknown host. Retrying")
         .expect(
@@ -137,6 +139,7 @@ class NsqlookupdsTest {
   }
 
   @Test
+  @Tag("long")
   void thousandsOfTopicsAreRegistered() {
     for (int topic = 0; topic < 3000; topic++) {
       lookupds.register(Registration.of(new TopicName("t" + topic), new ChannelName("c")));
@@ -175,6 +178,7 @@ class NsqlookupdsTest {
   }
 
   @Test
+  @Tag("long")
   void changesAreRejectedWhileTooManyConnectionsAreClosing() {
     List<Endpoint> one = List.of(new Endpoint("127.0.0.1", port));
     lookupds.register(Registration.of(TOPIC));
@@ -230,6 +234,7 @@ class NsqlookupdsTest {
   }
 
   @Test
+  @Tag("long")
   void theListingOfAnNsqlookupdThatHasJustReturnedIsNotFinal() {
     Duration hour = Duration.ofHours(1);
     var timing =

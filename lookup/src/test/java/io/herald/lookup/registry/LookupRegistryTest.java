@@ -4,12 +4,15 @@ import static io.herald.lookup.LookupNode.outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.lookup.LookupNode;
+import io.herald.lookup.registry.Directory.DebugResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The facade of a single node's registry, with real Distributed Data. */
@@ -60,8 +63,7 @@ class LookupRegistryTest {
     LookupRegistry lookup = node.lookup();
     assertThat(outcome(lookup.createChannel(new TopicName("c1"), new ChannelName("x")))).isTrue();
     assertThat(lookup.channels("c1")).containsExactly("x");
-    assertThat(lookup.lookup("c1"))
-        .contains(new LookupRegistry.TopicResponse(List.of("x"), List.of()));
+    assertThat(lookup.lookup("c1")).contains(new TopicResponse(List.of("x"), List.of()));
 
     assertThat(outcome(lookup.deleteChannel(new TopicName("c1"), new ChannelName("x")))).isTrue();
     assertThat(lookup.channels("c1")).isEmpty();
@@ -91,7 +93,7 @@ class LookupRegistryTest {
         .filteredOn(answer -> answer.producer().broadcastAddress().equals("host-t1"))
         .singleElement()
         .satisfies(answer -> assertThat(answer.tombstones()).containsExactly(true));
-    LookupRegistry.DebugResponse debug = lookup.debug().get("topic:t1:").get(0);
+    DebugResponse debug = lookup.debug().get("topic:t1:").get(0);
     assertThat(debug.tombstonedAt()).isPresent();
     assertThat(lookup.debug().get("client::").get(0).tombstonedAtNanos())
         .as("what Go prints for no time")
@@ -99,6 +101,7 @@ class LookupRegistryTest {
   }
 
   @Test
+  @Tag("long")
   void aBurstOfFiveThousandTopicsIsRegisteredQuickly() {
     LookupRegistry lookup = node.lookup();
     for (int i = 0; i < 5_000; i++) {

@@ -2,7 +2,7 @@ package io.herald.lookup.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.lookup.registry.LookupRegistry.TopicResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.lookup.registry.PartitionMap.Listing;
 import io.herald.lookup.registry.PartitionMap.Partitions;
 import java.util.List;

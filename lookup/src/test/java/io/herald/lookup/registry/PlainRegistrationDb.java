@@ -1,5 +1,8 @@
 package io.herald.lookup.registry;
 
+import io.herald.lookup.registry.Directory.DebugResponse;
+import io.herald.lookup.registry.Directory.NodeResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -115,7 +118,7 @@ final class PlainRegistrationDb {
     }
   }
 
-  Optional<LookupRegistry.TopicResponse> lookup(String topic, Instant now) {
+  Optional<TopicResponse> lookup(String topic, Instant now) {
     Row row = new Row("topic", topic, "");
     if (!rows.containsKey(row)) {
       return Optional.empty();
@@ -126,7 +129,7 @@ final class PlainRegistrationDb {
             .filter(entry -> !entry.isTombstoned(rules.tombstoneLifetime(), now))
             .map(entry -> entry.peer.info)
             .toList();
-    return Optional.of(new LookupRegistry.TopicResponse(channels(topic), producers));
+    return Optional.of(new TopicResponse(channels(topic), producers));
   }
 
   List<String> topics() {
@@ -141,8 +144,8 @@ final class PlainRegistrationDb {
     return channelRows(topic).stream().map(Row::subKey).sorted().toList();
   }
 
-  List<LookupRegistry.NodeResponse> nodes(Instant now) {
-    List<LookupRegistry.NodeResponse> nodes = new ArrayList<>();
+  List<NodeResponse> nodes(Instant now) {
+    List<NodeResponse> nodes = new ArrayList<>();
     for (Entry client : entries(CLIENTS)) {
       if (!isActive(client, now)) {
         continue;
@@ -156,19 +159,19 @@ final class PlainRegistrationDb {
             }
           });
       nodes.add(
-          new LookupRegistry.NodeResponse(
+          new NodeResponse(
               client.peer.info, List.copyOf(topics.keySet()), List.copyOf(topics.values())));
     }
     return nodes;
   }
 
-  Map<String, List<LookupRegistry.DebugResponse>> debug() {
-    Map<String, List<LookupRegistry.DebugResponse>> debug = new LinkedHashMap<>();
+  Map<String, List<DebugResponse>> debug() {
+    Map<String, List<DebugResponse>> debug = new LinkedHashMap<>();
     for (Row row : rows.keySet()) {
-      List<LookupRegistry.DebugResponse> answers = new ArrayList<>();
+      List<DebugResponse> answers = new ArrayList<>();
       for (Entry entry : entries(row)) {
         answers.add(
-            new LookupRegistry.DebugResponse(
+            new DebugResponse(
                 entry.peer.info, entry.peer.lastUpdate, Optional.ofNullable(entry.tombstonedAt)));
       }
       if (!answers.isEmpty()) {

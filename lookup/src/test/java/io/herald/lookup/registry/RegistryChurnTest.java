@@ -7,6 +7,7 @@ import io.herald.cluster.node.NodeId;
 import java.lang.management.ManagementFactory;
 import java.time.Instant;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Deleted rows leave markers, so creating and deleting new names must have a limit too. */
@@ -35,6 +36,7 @@ class RegistryChurnTest {
   }
 
   @Test
+  @Tag("long")
   void churnOfOneTopicDoesNotHideAnotherInTheSamePart() {
     for (int i = 0; i < Replica.PART_ENTRIES_MAX; i++) {
       large.apply(new RegistryChange.Create(new Registration("Aa", "c" + i)), NOW);
@@ -82,6 +84,7 @@ class RegistryChurnTest {
   }
 
   @Test
+  @Tag("long")
   void theChannelsOfOneTopicAreLimited() {
     for (int i = 0; i < Replica.PART_ENTRIES_MAX + 10; i++) {
       large.apply(new RegistryChange.Create(new Registration("t", "c" + i)), NOW);

@@ -12,6 +12,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two joined nodes share registrations, and removed ones stay removed. */
@@ -104,6 +105,7 @@ class RegistryClusterTest {
   }
 
   @Test
+  @Tag("long")
   void aNodesRegistrationsAreRemovedWhenItLeaves() {
     LookupNode leaving = LookupNode.joining(one);
     connect(leaving, "10.0.0.6", "leaving");
@@ -125,6 +127,7 @@ class RegistryClusterTest {
   }
 
   @Test
+  @Tag("long")
   void aBurstOfTopicsReachesTheOtherNode() {
     for (int i = 0; i < 3_000; i++) {
       one.lookup()

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares the registry with a simple model of nsqlookupd, using random commands. */
 class RegistryModelTest {
-  private static final int STEPS = Volume.of(600, 10_000);
+  private static final int STEPS = Volume.of(100, 600, 10_000);
   private static final NodeId SELF = new NodeId("akka://herald@127.0.0.1:1", 7);
   private static final List<String> TOPICS = List.of("a", "b", "c", "d#ephemeral");
   private static final List<String> CHANNELS = List.of("x", "y", "z#ephemeral");

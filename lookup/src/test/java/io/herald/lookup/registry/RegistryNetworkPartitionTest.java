@@ -4,6 +4,7 @@ import static io.herald.lookup.LookupNode.outcome;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.lookup.LookupNode;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
@@ -11,9 +12,11 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Two temporarily disconnected nodes both serve queries, and converge afterward. */
+@Tag("long")
 class RegistryNetworkPartitionTest {
   private static LookupNode one;
   private static LookupNode two;
@@ -179,7 +182,7 @@ class RegistryNetworkPartitionTest {
         .orElse(List.of());
   }
 
-  private static List<String> hosts(LookupRegistry.TopicResponse answer) {
+  private static List<String> hosts(TopicResponse answer) {
     return answer.producers().stream().map(ProducerInfo::broadcastAddress).toList();
   }
 }

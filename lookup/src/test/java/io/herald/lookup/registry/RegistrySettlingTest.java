@@ -14,9 +14,11 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Timeouts of one second: silent producers are reported, and old markers are dropped. */
+@Tag("long")
 class RegistrySettlingTest {
   private static final RegistryRules QUICK =
       new RegistryRules(

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.cluster.node.NodeId;
+import io.herald.lookup.registry.Directory.NodeResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -125,7 +127,7 @@ class RegistryViewTest {
   }
 
   private List<List<String>> topicsByNode() {
-    return view().nodes(START).stream().map(LookupRegistry.NodeResponse::topics).toList();
+    return view().nodes(START).stream().map(NodeResponse::topics).toList();
   }
 
   @Test
@@ -425,7 +427,7 @@ class RegistryViewTest {
     return addresses(view().whereToConsume("t", START, rejecting, wanted));
   }
 
-  private static List<String> addresses(Optional<LookupRegistry.TopicResponse> answer) {
+  private static List<String> addresses(Optional<TopicResponse> answer) {
     return answer.orElseThrow().producers().stream().map(ProducerInfo::broadcastAddress).toList();
   }
 

@@ -3,6 +3,7 @@ package io.herald.lookup.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.node.NodeId;
+import io.herald.testkit.Volume;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class ReplicaSimulationTest {
   private static final int REPLICAS = 3;
-  private static final int STEPS = 3_000;
+  private static final int STEPS = Volume.reduced(3_000);
   private static final List<String> TOPICS = List.of("a", "b", "c#ephemeral");
   private static final List<String> CHANNELS = List.of("", "x", "y#ephemeral");
   private static final long SETTLE_MILLIS = RegistryRules.DEFAULT.settleAfter().toMillis();

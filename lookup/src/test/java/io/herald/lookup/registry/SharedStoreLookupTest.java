@@ -10,31 +10,33 @@ import io.herald.testkit.Await;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What lookup must return before gossip and the failure detector have caught up. */
+@Tag("long")
 class SharedStoreLookupTest {
   private static final RegistryRules RULES = RegistryRules.DEFAULT.withSharedStore();
 
-  /** An ephemeral topic has an owner without an election. */
+  /** An ephemeral topic has a leader without an election. */
   private static final TopicName TOPIC = new TopicName("t#ephemeral");
 
   private LookupNode asked;
-  private LookupNode owner;
+  private LookupNode leader;
 
   @BeforeEach
   void start() {
     asked = LookupNode.alone(RULES);
-    owner = LookupNode.joining(asked, RULES);
+    leader = LookupNode.joining(asked, RULES);
     asked.lookup().announce(broker("asked"));
-    owner.lookup().announce(broker("owner"));
-    owner.lookup().registerOwn(Registration.of(TOPIC));
-    Await.until("only the owner is listed", this::producers, List.of("owner")::equals);
+    leader.lookup().announce(broker("leader"));
+    leader.lookup().registerOwn(Registration.of(TOPIC));
+    Await.until("only the leader is listed", this::producers, List.of("leader")::equals);
   }
 
   @AfterEach
   void stop() {
-    owner.close();
+    leader.close();
     asked.close();
   }
 
@@ -50,19 +52,19 @@ class SharedStoreLookupTest {
   }
 
   @Test
-  void theFirstLookupAfterTheOwnerFailsReturnsALiveNode() {
-    asked.cutOff(owner);
+  void theFirstLookupAfterTheLeaderFailsReturnsALiveNode() {
+    asked.cutOff(leader);
     assertThat(producers()).containsExactly("asked");
     Await.until(
         "lookups no longer wait",
         () -> asked.lookup().whereToPublish(TOPIC.value()).toCompletableFuture().isDone());
-    asked.reconnect(owner);
+    asked.reconnect(leader);
   }
 
   @Test
-  void anOwnerThatIsStoppingIsReplacedBeforeTheNextOneIsListed() {
-    owner.lookup().withdraw();
-    owner.lookup().unregisterMoved(TOPIC);
+  void aLeaderThatIsStoppingIsReplacedBeforeTheNextOneIsListed() {
+    leader.lookup().withdraw();
+    leader.lookup().unregisterMoved(TOPIC);
     Await.until("a standby is listed", this::producers, listed -> listed.contains("asked"));
   }
 
@@ -71,7 +73,7 @@ class SharedStoreLookupTest {
     TopicName fresh = new TopicName("fresh");
     ChannelName channel = new ChannelName("billing");
     outcome(asked.lookup().createChannel(fresh, channel));
-    outcome(owner.lookup().refresh(fresh.value()));
-    assertThat(owner.lookup().channelsElsewhere(fresh)).containsExactly(channel);
+    outcome(leader.lookup().refresh(fresh.value()));
+    assertThat(leader.lookup().channelsElsewhere(fresh)).containsExactly(channel);
   }
 }

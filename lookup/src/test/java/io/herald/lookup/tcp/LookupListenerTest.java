@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.node.Rejections;
 import io.herald.lookup.LookupNode;
+import io.herald.lookup.registry.Directory.DebugResponse;
+import io.herald.lookup.registry.Directory.NodeResponse;
+import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.testkit.Await;
@@ -18,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -67,12 +71,11 @@ class LookupListenerTest {
       ProducerInfo producer =
           new ProducerInfo(peer.localAddress(), "h", "b", 1, 2, "1.3.0", "z", "r");
       assertThat(lookup.lookup("topic"))
-          .contains(new LookupRegistry.TopicResponse(List.of("channel"), List.of(producer)));
+          .contains(new TopicResponse(List.of("channel"), List.of(producer)));
       assertThat(peer.ask("UNREGISTER topic channel")).isEqualTo("OK");
       assertThat(lookup.debug()).doesNotContainKey("channel:topic:channel");
       assertThat(peer.ask("UNREGISTER topic")).isEqualTo("OK");
-      assertThat(lookup.lookup("topic"))
-          .contains(new LookupRegistry.TopicResponse(List.of("channel"), List.of()));
+      assertThat(lookup.lookup("topic")).contains(new TopicResponse(List.of("channel"), List.of()));
     }
     Await.until(
         "the topic has no producers",
@@ -109,7 +112,7 @@ class LookupListenerTest {
         nodes -> nodes.stream().noneMatch(LookupListenerTest::isBreach));
   }
 
-  private static boolean isBreach(LookupRegistry.NodeResponse answer) {
+  private static boolean isBreach(NodeResponse answer) {
     return answer.producer().broadcastAddress().equals("breach");
   }
 
@@ -217,12 +220,13 @@ class LookupListenerTest {
   private static Instant lastUpdate(String host) {
     return lookup.debug().get("client::").stream()
         .filter(answer -> answer.producer().broadcastAddress().equals(host))
-        .map(LookupRegistry.DebugResponse::lastUpdate)
+        .map(DebugResponse::lastUpdate)
         .findAny()
         .orElseThrow();
   }
 
   @Test
+  @Tag("long")
   void anIdleConnectionIsClosed() throws IOException {
     LookupListener.Bound strict = bind(new LookupListener.Limits(1, Await.shortTimeout()));
     Await.until(

@@ -177,9 +177,9 @@ class ClusterMembersTest {
     assertThat(leaving.get("/ready").status()).isEqualTo(200);
     try (NsqConnection consumer = NsqConnection.open(nodes.get(0).tcp())) {
       consumer.sub("topic", "channel");
-      consumer.pub("topic", "held while the node drains");
+      consumer.pub("topic", "in flight while the node drains");
       consumer.rdy(1);
-      ReceivedMessage held = consumer.delivery();
+      ReceivedMessage inFlight = consumer.delivery();
 
       assertThat(leaving.post("/cluster/drain").status()).isEqualTo(200);
       Expect.response(consumer, "CLOSE_WAIT");
@@ -187,7 +187,7 @@ class ClusterMembersTest {
       assertThat(ready.status()).isEqualTo(503);
       assertThat(ready.json().at("/problems/drain").asText()).isEqualTo("is stopping");
       assertThat(leaving.get("/alive").status()).isEqualTo(200);
-      consumer.fin(held.id());
+      consumer.fin(inFlight.id());
       Expect.closed(consumer);
     }
     assertThat(nodes.remove(0).awaitEnd(LIMIT)).isZero();

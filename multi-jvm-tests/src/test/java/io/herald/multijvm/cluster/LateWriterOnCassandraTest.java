@@ -18,8 +18,8 @@ import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A former owner of a channel's cursor writes to the same Cassandra rows after its successor has.
+ * A former leader of a channel's cursor writes to the same Cassandra rows after its successor has.
  * This happens when a node is paused between checking its lease and writing.
  */
 @Tag("long")
@@ -46,7 +46,7 @@ class LateWriterOnCassandraTest {
   private int cursors;
 
   @Test
-  void aLateWriteByAFormerOwnerChangesNothing() throws Exception {
+  void aLateWriteByAFormerLeaderChangesNothing() throws Exception {
     String keyspace = SharedCassandra.newKeyspace();
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
     String address = CASSANDRA.process().address();
@@ -77,7 +77,7 @@ class LateWriterOnCassandraTest {
     }
     former.store(advanced(11));
     CursorState next = new Cursor(4).kept.state();
-    assertThat(next.seeks().lastOffset()).as("the seek of the present owner").isEqualTo(5);
+    assertThat(next.seeks().lastOffset()).as("the seek of the present leader").isEqualTo(5);
     assertThat(next.ackFloor()).as("what it has stored as finished").isEqualTo(40);
   }
 
@@ -94,7 +94,7 @@ class LateWriterOnCassandraTest {
         0);
   }
 
-  /** One owner's view of the cursor, with this test acting as the owner's actor. */
+  /** One leader's view of the cursor, with this test acting as the leader's actor. */
   private final class Cursor {
     private final BlockingQueue<EventKeeper.Reply<CursorState>> replies =
         new LinkedBlockingQueue<>();
@@ -112,7 +112,7 @@ class LateWriterOnCassandraTest {
                       replies::add),
                   "cursor" + cursors++,
                   Props.empty()),
-              new Owner(epoch));
+              new Leader(epoch));
       answer(); // what the others have stored
     }
 
@@ -130,7 +130,7 @@ class LateWriterOnCassandraTest {
     }
   }
 
-  private record Owner(long epoch) implements LeaderEpoch {
+  private record Leader(long epoch) implements LeaderEpoch {
     @Override
     public boolean isValid() {
       return true;

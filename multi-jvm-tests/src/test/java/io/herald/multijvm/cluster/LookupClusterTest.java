@@ -90,7 +90,7 @@ class LookupClusterTest {
     String settings = "/channel/config?topic=grown&channel=one&max-attempts=7&order-by=json:id";
     Await.until(
         "the node warns that it is one of several",
-        () -> nsqd(0).post(settings).text().contains("Order holds only within each node"));
+        () -> nsqd(0).post(settings).text().contains("Order is guaranteed only within each node"));
     nsqd(0).post("/topic/config?topic=grown&ttl=9h");
     lookup(1).post("/channel/create?topic=grown&channel=by-hand");
     seen("/channels?topic=grown", answer -> answer.get("channels").size() == 3);
@@ -171,8 +171,8 @@ class LookupClusterTest {
     for (int i = 0; i < 2; i++) {
       assertThat(nsqd(i).topicStats("shown").get("paused").asBoolean()).isTrue();
     }
-    assertThat(console.get("/view/audit").json().get("deeds").findValuesAsText("text"))
-        .anyMatch(deed -> deed.contains("paused") && deed.contains("shown"));
+    assertThat(console.get("/view/audit").json().get("actions").findValuesAsText("text"))
+        .anyMatch(action -> action.contains("paused") && action.contains("shown"));
   }
 
   /** A node may have been down when the others were changed. */

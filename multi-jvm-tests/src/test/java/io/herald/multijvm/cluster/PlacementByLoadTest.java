@@ -27,7 +27,7 @@ class PlacementByLoadTest {
   /** Three partitions without traffic count as this much. */
   private static final int IDLE_LOAD = 30;
 
-  private static final Pattern MOVE = Pattern.compile("moving shards of partitions: .*, because ");
+  private static final Pattern MOVE = Pattern.compile("rebalancing shards: .*, because ");
   private static final int BATCH = 100;
   private static final Duration PACE = Duration.ofMillis(250);
   private static final Duration LIMIT = Duration.ofMinutes(2);

@@ -12,7 +12,7 @@ final class CassandraFaults {
   /** One node's responses from Cassandra are dropped, or its requests, or both. */
   static void cutOne(Stage stage) throws Exception {
     Availability availability = new Availability(stage);
-    ClusterNode node = stage.anyOwner();
+    ClusterNode node = stage.anyLeader();
     FaultProxy way = node.wayToCassandra();
     stage.during(
         node + " is cut from Cassandra",

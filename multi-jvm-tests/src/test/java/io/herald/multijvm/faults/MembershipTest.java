@@ -133,13 +133,13 @@ class MembershipTest {
     }
 
     /** Each phase must end with all replicas on the running nodes, and all topics in service. */
-    private void phase(String name, Stage.Deed deed) throws Exception {
+    private void phase(String name, Stage.Action action) throws Exception {
       long begin = System.nanoTime();
       try {
         stage.during(
             name,
             () -> {
-              deed.run();
+              action.run();
               cluster.awaitSettled();
               load.awaitProgress(load.topics());
             });
@@ -365,11 +365,11 @@ class MembershipTest {
     }
   }
 
-  private static FutureTask<?> inBackground(Stage.Deed deed) {
+  private static FutureTask<?> inBackground(Stage.Action action) {
     FutureTask<?> task =
         new FutureTask<>(
             () -> {
-              deed.run();
+              action.run();
               return null;
             });
     new Thread(task).start();

@@ -30,7 +30,7 @@ final class NetworkFaults {
 
   private static void aroundLeader(Stage stage, String name, Harm harm) throws Exception {
     Availability availability = new Availability(stage);
-    ClusterNode leader = stage.anyOwner();
+    ClusterNode leader = stage.anyLeader();
     Map<String, Long> before = availability.elections();
     stage.during(
         name + " at " + leader,

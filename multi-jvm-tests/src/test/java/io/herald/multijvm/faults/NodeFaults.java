@@ -25,7 +25,7 @@ final class NodeFaults {
 
   /** Kills one node and restarts it. */
   static void killOne(Stage stage) throws Exception {
-    ClusterNode node = stage.anyOwner();
+    ClusterNode node = stage.anyLeader();
     stage.during(
         "kill -9 of " + node,
         () -> {
@@ -36,7 +36,7 @@ final class NodeFaults {
 
   /** Kills a replica, and replaces it with one that has the same address and an empty disk. */
   static void loseOne(Stage stage) throws Exception {
-    ClusterNode node = stage.anyOwner();
+    ClusterNode node = stage.anyLeader();
     stage.during(
         "permanent loss of " + node,
         () -> {
@@ -67,13 +67,13 @@ final class NodeFaults {
    */
   static void killOneByOne(Stage stage) throws Exception {
     TestCluster cluster = stage.cluster();
-    ClusterNode first = stage.anyOwner();
+    ClusterNode first = stage.anyLeader();
     stage.during(
         "kill -9 of one after the other",
         () -> {
           kill(stage, first);
           while (cluster.running().size() > 1) {
-            kill(stage, stage.anyOwner());
+            kill(stage, stage.anyLeader());
           }
           long alone = System.currentTimeMillis();
           cluster.awaitUp();
@@ -111,7 +111,7 @@ final class NodeFaults {
 
   /** Restarts one node gracefully. Its publishers fail once and switch to another node. */
   static void restartOne(Stage stage) throws Exception {
-    restart(stage, stage.anyOwner());
+    restart(stage, stage.anyLeader());
   }
 
   static void restartEach(Stage stage) throws Exception {
@@ -144,7 +144,7 @@ final class NodeFaults {
 
   /** Restarts the other nodes one at a time while one is dead. No restart may wait for that one. */
   static void restartEachWithoutOne(Stage stage) throws Exception {
-    ClusterNode dead = stage.anyOwner();
+    ClusterNode dead = stage.anyLeader();
     List<ClusterNode> others = stage.cluster().others(dead);
     stage.during(
         "rolling restart without " + dead,
@@ -161,7 +161,7 @@ final class NodeFaults {
 
   /** Pauses a node like a long garbage collection, which may or may not cause a failover. */
   static void pauseBriefly(Stage stage) throws Exception {
-    ClusterNode node = stage.anyOwner();
+    ClusterNode node = stage.anyLeader();
     stage.during(
         "pause of " + node,
         () -> {
@@ -178,7 +178,7 @@ final class NodeFaults {
    * but must not store them as a leader.
    */
   static void pauseUntilReplaced(Stage stage) throws Exception {
-    ClusterNode node = stage.anyOwner();
+    ClusterNode node = stage.anyLeader();
     try (NsqConnection connection = NsqConnection.open(node.tcp())) {
       connection.readTimeout(ANSWER_LIMIT);
       stage.during(
@@ -204,7 +204,7 @@ final class NodeFaults {
 
   /** One node's clock runs ahead of the others and then jumps back and forth. */
   static void skewClock(Stage stage) throws Exception {
-    ClusterNode node = stage.anyOwner();
+    ClusterNode node = stage.anyLeader();
     stage.during(
         "clock of " + node,
         () -> {

@@ -13,7 +13,7 @@ final class ReplicaDiskFaults {
 
   /** A leader's fsyncs are slow or hang. The other nodes must take over and not wait for it. */
   static void slowDown(Stage stage) throws Exception {
-    ClusterNode slow = stage.anyOwner();
+    ClusterNode slow = stage.anyLeader();
     stage.during(
         "slow disk of " + slow,
         () -> {
@@ -31,7 +31,7 @@ final class ReplicaDiskFaults {
    */
   static void failFsyncs(Stage stage) throws Exception {
     Availability availability = new Availability(stage);
-    ClusterNode broken = stage.anyOwner();
+    ClusterNode broken = stage.anyLeader();
     List<ClusterNode> others = stage.cluster().others(broken);
     stage.during(
         "failed fsyncs on " + broken,
@@ -54,7 +54,7 @@ final class ReplicaDiskFaults {
    * and the cluster depends on this one's page cache until all nodes lose power.
    */
   static void failSomeFsyncs(Stage stage) throws Exception {
-    ClusterNode broken = stage.anyOwner();
+    ClusterNode broken = stage.anyLeader();
     String files = stage.variant("", "raft", "current/log", "current/raft-meta", "sm/", "journal");
     stage.during(
         "some failed fsyncs on " + broken,
@@ -103,7 +103,7 @@ final class ReplicaDiskFaults {
         "power cut of all at any change",
         () -> {
           if (stage.random().nextBoolean()) {
-            stage.anyOwner().kill9();
+            stage.anyLeader().kill9();
             stage.go(0, 4000);
           }
           ClusterNode first = stage.any(stage.cluster().running());

@@ -22,15 +22,15 @@ import java.util.Random;
  */
 record Stage(TestCluster cluster, Workload workload, History history, Random random) {
   /** Injects a fault and repairs it. */
-  interface Deed {
+  interface Action {
     void run() throws Exception;
   }
 
   /** Runs an action during which a few duplicates and delays are tolerated. */
-  void during(String name, Deed deed) throws Exception {
+  void during(String name, Action action) throws Exception {
     long begin = System.nanoTime();
     FaultWindow window = history.fault(name);
-    deed.run();
+    action.run();
     window.close();
     System.out.println(
         name + ": " + Duration.ofNanos(System.nanoTime() - begin).toSeconds() + " s");
@@ -63,8 +63,8 @@ record Stage(TestCluster cluster, Workload workload, History history, Random ran
     return list.get(random.nextInt(list.size()));
   }
 
-  ClusterNode anyOwner() throws InterruptedException {
-    return cluster.anyOwner(random);
+  ClusterNode anyLeader() throws InterruptedException {
+    return cluster.anyLeader(random);
   }
 
   /** Records the responses to publishes that a fault has sent itself. */

@@ -11,11 +11,11 @@ import java.util.Optional;
  * privileges, so only commands that start with {@link #wrapper} see it at its mount point.
  */
 public final class SmallDisk implements AutoCloseable {
-  private final Process holder;
+  private final Process process;
   private final Path mount;
 
-  private SmallDisk(Process holder, Path mount) {
-    this.holder = holder;
+  private SmallDisk(Process process, Path mount) {
+    this.process = process;
     this.mount = mount;
   }
 
@@ -23,12 +23,12 @@ public final class SmallDisk implements AutoCloseable {
   public static Optional<SmallDisk> mount(Path directory, int mebibytes) {
     String script = "mount -t tmpfs -o size=%dm none \"$0\" && echo mounted && exec cat";
     try {
-      Process holder =
+      Process process =
           new ProcessBuilder(
                   "unshare", "-rm", "sh", "-c", script.formatted(mebibytes), directory.toString())
               .start();
-      try (BufferedReader output = holder.inputReader()) {
-        return Optional.ofNullable(output.readLine()).map(any -> new SmallDisk(holder, directory));
+      try (BufferedReader output = process.inputReader()) {
+        return Optional.ofNullable(output.readLine()).map(any -> new SmallDisk(process, directory));
       }
     } catch (IOException noUnshare) {
       return Optional.empty();
@@ -44,16 +44,16 @@ public final class SmallDisk implements AutoCloseable {
         "--preserve-credentials",
         "--wd=" + Path.of("").toAbsolutePath(),
         "-t",
-        Long.toString(holder.pid()));
+        Long.toString(process.pid()));
   }
 
   /** The path at which this process sees the disk's root. */
   public Path root() {
-    return Path.of("/proc/" + holder.pid() + "/root" + mount);
+    return Path.of("/proc/" + process.pid() + "/root" + mount);
   }
 
   @Override
   public void close() {
-    holder.destroyForcibly();
+    process.destroyForcibly();
   }
 }

@@ -544,7 +544,7 @@ class ClientTest {
   void aMessageMayBeAcknowledgedLater() throws Exception {
     String topic = topic();
     CompletableFuture<Void> work = new CompletableFuture<>();
-    Queue<Message> held = new ConcurrentLinkedQueue<>();
+    Queue<Message> inFlight = new ConcurrentLinkedQueue<>();
     try (Producer producer = Producer.to(address);
         Consumer consumer =
             Consumer.of(topic, "later")
@@ -553,14 +553,14 @@ class ClientTest {
                 .start(
                     message -> {
                       message.finishAfter(work);
-                      held.add(message);
+                      inFlight.add(message);
                     })) {
       await(send(producer, topic, 3));
-      Await.until("two are held", held::size, count -> count == 2);
+      Await.until("two are in flight", inFlight::size, count -> count == 2);
       assertThat(consumer.stats().finished()).isZero();
       work.complete(null);
       Await.until("all are finished", consumer::stats, stats -> stats.finished() == 3);
-      assertThat(held.remove().finish()).as("a second answer").isFalse();
+      assertThat(inFlight.remove().finish()).as("a second answer").isFalse();
     }
   }
 

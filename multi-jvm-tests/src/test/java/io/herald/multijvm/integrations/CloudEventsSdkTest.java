@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the official CloudEvents SDK publishes, it reads back unchanged from an envelope. */
 @HeraldOnly("has no headers or envelopes")
+@Tag("long")
 public class CloudEventsSdkTest {
   private static final JsonFormat FORMAT = new JsonFormat();
 
@@ -164,7 +165,6 @@ public class CloudEventsSdkTest {
   }
 
   @Test
-  @Tag("long")
   void aPipeCopiesEventsFromEitherKindOfChannel() throws Exception {
     String copy = BROKER.topic();
     addEnvelope(topic, "pipe");

@@ -11,7 +11,7 @@ final class LogServers {
   static Path path(String name) {
     Path path = Path.of("log-servers", "target", name).toAbsolutePath();
     if (!Files.isDirectory(path)) {
-      throw new AssertionError("./mvnw -pl multi-jvm-tests/log-servers verify makes " + path);
+      throw new AssertionError("./mvnw -Pall -pl multi-jvm-tests/log-servers verify makes " + path);
     }
     return path;
   }

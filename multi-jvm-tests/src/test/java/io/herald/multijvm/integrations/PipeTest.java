@@ -215,7 +215,7 @@ class PipeTest {
   }
 
   @Test
-  void theWindowHoldsFewLargeMessagesAndCompressionAndTimestampsAreOptional() throws Exception {
+  void theWindowAdmitsFewLargeMessagesAndCompressionAndTimestampsAreOptional() throws Exception {
     int window = 8 << 20;
     start(
         List.of("--max-in-flight-bytes=" + window, "--compression=none"),

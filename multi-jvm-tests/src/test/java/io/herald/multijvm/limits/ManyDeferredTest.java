@@ -73,7 +73,7 @@ class ManyDeferredTest {
   }
 
   @Test
-  void aMillionDeferredMessagesAreHeldWhileOthersAreDelivered() throws Exception {
+  void aMillionDeferredMessagesWaitWhileOthersAreDelivered() throws Exception {
     rate("live"); // warm-up
     double before = rate("live");
     long residentBefore = new ProcessUsage(node.pid()).residentBytes();

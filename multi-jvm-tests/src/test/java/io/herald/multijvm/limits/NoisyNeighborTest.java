@@ -111,7 +111,10 @@ class NoisyNeighborTest {
           return !node.logged("as earlier ones are finished").isEmpty();
         });
     assertThat(node.logged("as earlier ones are finished").get(0))
-        .contains("user is topic noisy", "stuck, mostly holds blocked keys", "channel unblock");
+        .contains(
+            "user is topic noisy",
+            "stuck, uses most of its memory for blocked keys",
+            "channel unblock");
     theQuietTenantWorks();
 
     node.kill9();

@@ -187,7 +187,7 @@ class SmallHeapTest {
         .formatted(target, body.length(), body);
   }
 
-  /** Holds back the last byte of each request, so that all are complete at the same time. */
+  /** Delays the last byte of each request, so that all are complete at the same time. */
   private void sendAtOnce(int count, String request) throws IOException {
     int last = request.length() - 1;
     List<Socket> senders = new ArrayList<>();
@@ -221,7 +221,7 @@ class SmallHeapTest {
     for (int n = 0; n < 3; n++) {
       stall(BROKER.process().tcp(), "  V2SUB wide stalled\nRDY 2500\n");
     }
-    Await.until("they hold memory", TIMEOUT, () -> used("deliveries"), bytes -> bytes > 8 << 20);
+    Await.until("they use memory", TIMEOUT, () -> used("deliveries"), bytes -> bytes > 8 << 20);
     try (NsqConnection consumer = BROKER.connect().readTimeout(TIMEOUT)) {
       consumer.sub("wide", "healthy");
       consumer.rdy(2500);

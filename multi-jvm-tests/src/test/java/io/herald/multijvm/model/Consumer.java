@@ -299,16 +299,16 @@ final class Consumer {
     ChannelHistory channel = run.channel(step);
     String query = Run.query(channel);
     Call creation = run.history.begin();
-    Call held = run.history.begin();
+    Call call = run.history.begin();
     channel.create(creation);
-    channel.depart(held);
+    channel.depart(call);
     int max = step.number("max", 10);
     ConsumerSession session = run.history.opened(channel, HTTP_TIMEOUT, max);
     String options = "&wait=1s&timeout=%ds&max=%d".formatted(HTTP_TIMEOUT.toSeconds(), max);
     Reply reply = run.post(run.node(step), step.verb() + query + options, "");
     run.end(creation, reply.isOk() ? Outcome.OK : Outcome.UNKNOWN);
     run.tally.count(step.verb(), reply.isOk());
-    channel.interrupt(held);
+    channel.interrupt(call);
     Map<Receipt, String> receipts = new LinkedHashMap<>();
     for (JsonNode each : reply.json().path("messages")) {
       Message message = run.messageOf(channel.topic, each.path("body").asText());
@@ -324,10 +324,10 @@ final class Consumer {
       isSettled &= run.post(run.node(step), path + query + dead, each.getValue()).isOk();
       isSettled &= !path.endsWith("touch");
     }
-    isSettled &= run.history.now() - held.begin < HTTP_TIMEOUT.toMillis();
+    isSettled &= run.history.now() - call.begin < HTTP_TIMEOUT.toMillis();
     run.history.closed(session, "done");
     session.wasHeard();
-    run.end(held, isSettled ? Outcome.REJECTED : Outcome.UNKNOWN);
+    run.end(call, isSettled ? Outcome.REJECTED : Outcome.UNKNOWN);
   }
 
   /** Records the reply to a delivery over HTTP, and returns its path. */

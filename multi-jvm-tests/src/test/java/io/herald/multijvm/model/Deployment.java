@@ -155,7 +155,7 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
   /** Checks that no node has failed by itself. */
   abstract void checkAlive();
 
-  /** Checks that the nodes hold no more than at their first start. All topics are deleted. */
+  /** Checks that the nodes use no more than at their first start. All topics are deleted. */
   void checkNothingIsLeft() {}
 
   /** Checks the logs of a script that has ended, and forgets them. */

@@ -241,7 +241,7 @@ final class Liveness {
     run.await(
         () -> channel.topic + " rejects publishes during a fault that they do not depend on",
         () -> {
-          // A failed attempt may be stored too, and would then hold its key forever.
+          // A failed attempt may be stored too, and would then block its key forever.
           Step publish =
               Step.parse(
                   "/pub %s poison=true key=p%d defer=%d"
@@ -281,7 +281,7 @@ final class Liveness {
         .allMatch(each -> channel.settings.isUnsetSince(each, since));
   }
 
-  /** Whether no setting can reject, remove or hold up a message with a new key. */
+  /** Whether no setting can reject, remove or delay a message with a new key. */
   private boolean isUnobstructed(ChannelHistory channel) {
     long now = run.history.now();
     TopicHistory topic = channel.topic;

@@ -3,8 +3,10 @@ package io.herald.multijvm.model;
 import io.herald.multijvm.harness.LaunchOptions;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 
 /** The reference model against one node with the embedded store. */
+@Tag("long")
 class ModelOnEmbeddedTest extends ModelSuite {
 
   ModelOnEmbeddedTest() {

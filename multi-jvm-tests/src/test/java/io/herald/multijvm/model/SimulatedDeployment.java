@@ -168,9 +168,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     }
   }
 
-  /**
-   * Creates the nodes' disks in a directory. The reserve of one that fills up must hold cursors.
-   */
+  /** Creates the nodes' disks in a directory. The reserve of one that fills up must fit cursors. */
   SimulatedDeployment(Store store, boolean fillsDisk, Path directory, Tally situations)
       throws IOException {
     super(store, fillsDisk ? 16 : Host.running().simulation().oneOf(32, 64, 256));
@@ -263,13 +261,13 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   /** With {@code late=N}, a request's messages arrive after its response, from the Nth on. */
   private void delayRequest(Step step, boolean isRunning) {
     if (isRunning) {
-      world.lateRequests.holdFrom(step.number("late", 0));
+      world.lateRequests.delayFrom(step.number("late", 0));
       return;
     }
-    List<Runnable> held = world.lateRequests.take();
-    situations.count("late " + step.verb(), !held.isEmpty());
+    List<Runnable> delayed = world.lateRequests.take();
+    situations.count("late " + step.verb(), !delayed.isEmpty());
     long delay = TimeUnit.MILLISECONDS.toNanos(simulation.oneOf(1, 10, 1000, 1000));
-    clients.after(delay, () -> held.forEach(Runnable::run));
+    clients.after(delay, () -> delayed.forEach(Runnable::run));
   }
 
   @Override

@@ -769,7 +769,7 @@ class ConsoleTest {
       assertThat(page.locator("main img, main script")).hasCount(0);
       assertThat(page).hasTitle(topic + "/ch – Herald");
       page.navigate(page.url().replace("/ch", "?tab=publishers"));
-      assertThat(page.getByText("Loudest in the last 20 seconds")).isVisible();
+      assertThat(page.getByText("Busiest in the last 20 seconds")).isVisible();
       assertThat(page.locator("tbody tr").last()).containsText("127.0.0.1:");
       assertThat(page.locator("tbody tr").last()).containsText("<img src=x");
       assertThat(page.locator("main img, main script")).hasCount(0);

@@ -120,7 +120,7 @@ class KubernetesTest {
 
     helm(0, UPGRADE + "replicas=4");
     awaitCluster(4);
-    assertThat(kubelet.process("herald-3").output()).contains("joins as a new node");
+    assertThat(kubelet.process("herald-3").output()).contains("joining as a new node");
     helm(1, "rollback herald 1 --timeout=30m");
     assertThat(kubelet.process(HOOK).output()).contains("cannot shrink to one node");
     assertThat(first.isAlive()).as("scaling restarts no other pod").isTrue();

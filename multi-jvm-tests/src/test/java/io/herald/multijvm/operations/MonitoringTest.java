@@ -289,6 +289,7 @@ public class MonitoringTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"G1", "Parallel", "Serial", "Z"}) // the values of HERALD_GC
+  @Tag("long")
   void theFullHeapAlertCoversThePoolOfEachCollector(String collector) throws Exception {
     Matcher pool =
         Pattern.compile("pool=~\"([^\"]+)\"")

@@ -37,7 +37,7 @@ final class Bombs {
   }
 
   /**
-   * A chunk that claims to hold 2 GiB.
+   * A chunk that claims to contain 2 GiB.
    *
    * <pre>
    *   | 0x00 | uint24 LE size | uint32 checksum | varint size when expanded | a literal |

@@ -18,6 +18,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -151,6 +152,7 @@ class HttpApiTest {
   }
 
   @Test
+  @Tag("long")
   void aTopicMayBeCreatedAndDeletedConcurrently() throws Exception {
     HttpProbe http = BROKER.http();
     ExecutorService clients = Executors.newFixedThreadPool(3);

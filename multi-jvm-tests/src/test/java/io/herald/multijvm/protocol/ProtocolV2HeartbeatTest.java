@@ -13,12 +13,14 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.SocketException;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests heartbeats and the disconnection of clients that ignore them (nsq-facts 1.4). */
+@Tag("long")
 class ProtocolV2HeartbeatTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

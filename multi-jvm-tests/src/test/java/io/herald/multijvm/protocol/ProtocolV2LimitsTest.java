@@ -149,7 +149,7 @@ class ProtocolV2LimitsTest {
   }
 
   @Test
-  void touchNeverHoldsAMessageLongerThanTheMaximum() throws IOException {
+  void touchNeverKeepsAMessageInFlightLongerThanTheMaximum() throws IOException {
     String topic = BROKER.topic();
     try (NsqConnection connection = BROKER.connect()) {
       connection.sub(topic, "channel");
@@ -164,7 +164,9 @@ class ProtocolV2LimitsTest {
             return connection.poll(Duration.ofMillis(500));
           },
           frame -> frame.isPresent() && frame.get().type() == Frame.MESSAGE);
-      assertThat((System.nanoTime() - start) / 1_000_000).as("held").isGreaterThanOrEqualTo(6990);
+      assertThat((System.nanoTime() - start) / 1_000_000)
+          .as("in flight")
+          .isGreaterThanOrEqualTo(6990);
     }
   }
 

@@ -20,6 +20,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * each producer connection.
  */
 @Timeout(900)
+@Tag("long")
 class SeveralPartitionsTest {
   private static final int PRODUCERS = 3;
   private static final int CONSUMERS = 5;
@@ -116,29 +118,29 @@ class SeveralPartitionsTest {
   }
 
   /**
-   * Reads all available messages before acknowledging any, to hold as many as the ready count
-   * allows. Then finishes or requeues them all at once.
+   * Reads all available messages before acknowledging any, to have as many in flight as the ready
+   * count allows. Then finishes or requeues them all at once.
    */
   private static void consume(String topic, int ready, Account account) throws IOException {
     try (NsqConnection consumer = BROKER.connect()) {
       consumer.sub(topic, "channel");
       consumer.rdy(ready);
       long end = System.nanoTime() + LIMIT.toNanos();
-      List<ReceivedMessage> held = new ArrayList<>();
+      List<ReceivedMessage> inFlight = new ArrayList<>();
       while (!account.isComplete() && System.nanoTime() < end) {
         Optional<ReceivedMessage> delivery =
-            consumer.delivery(held.isEmpty() ? TURN : Duration.ofMillis(1));
+            consumer.delivery(inFlight.isEmpty() ? TURN : Duration.ofMillis(1));
         if (delivery.isPresent()) {
-          held.add(delivery.get());
-          if (held.size() > ready) {
-            account.violations.add(held.size() + " in flight, ready count is " + ready);
+          inFlight.add(delivery.get());
+          if (inFlight.size() > ready) {
+            account.violations.add(inFlight.size() + " in flight, ready count is " + ready);
           }
           account.received(delivery.get(), number(delivery.get()));
         } else {
-          for (ReceivedMessage each : held) {
+          for (ReceivedMessage each : inFlight) {
             answer(consumer, each, account);
           }
-          held.clear();
+          inFlight.clear();
         }
       }
     }

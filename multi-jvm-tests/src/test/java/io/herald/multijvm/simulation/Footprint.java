@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 
 /**
- * Everything that a simulated node holds: its files, its actors, the usage of its budgets, and the
+ * Everything that a simulated node uses: its files, its actors, the usage of its budgets, and the
  * size of each map and collection. Those are found by following references, so a new one is covered
  * without being listed anywhere.
  */
@@ -64,7 +64,9 @@ public final class Footprint {
   private final Map<String, Long> sizes = new TreeMap<>();
   private final Map<String, Collection<?>> keys = new HashMap<>(); // of one map in each field
 
-  /** An object, and the field that holds it; empty if that is not in one of Herald's classes. */
+  /**
+   * An object, and the field that refers to it; empty if that is not in one of Herald's classes.
+   */
   private record Reference(Object target, String field) {}
 
   Footprint(NodeRuntime runtime, Path directory, List<Object> roots) {

@@ -8,29 +8,29 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Holds back administrative changes between nodes while other messages pass, as a queue on a former
+ * Delays administrative changes between nodes while other messages pass, as a queue on a former
  * leader or one blocked link does.
  */
 public final class LateRequests {
-  private final List<Runnable> held = new ArrayList<>();
+  private final List<Runnable> delayed = new ArrayList<>();
   private int passing = Integer.MAX_VALUE;
 
-  /** Holds back the nth such message from now, counted from 1, and all that follow it. */
-  public void holdFrom(int nth) {
+  /** Delays the nth such message from now, counted from 1, and all that follow it. */
+  public void delayFrom(int nth) {
     passing = nth - 1;
   }
 
-  /** Lets further messages pass, and returns the tasks that send the held ones. */
+  /** Lets further messages pass, and returns the tasks that send the delayed ones. */
   public List<Runnable> take() {
     passing = Integer.MAX_VALUE;
-    List<Runnable> taken = List.copyOf(held);
-    held.clear();
+    List<Runnable> taken = List.copyOf(delayed);
+    delayed.clear();
     return taken;
   }
 
-  void sendOrHold(Object message, Runnable send) {
+  void sendOrDelay(Object message, Runnable send) {
     if (isChange(message) && passing-- <= 0) {
-      held.add(send);
+      delayed.add(send);
     } else {
       send.run();
     }

@@ -297,7 +297,7 @@ public final class SimulatedNode {
                 });
   }
 
-  /** What the node holds now. It must have started. */
+  /** What the node uses now. It must have started. */
   public Footprint footprint() {
     List<Object> roots = new ArrayList<>(List.of(system, store, broker, tcp, http, routes));
     roots.addAll(Footprint.singletons(host));
@@ -355,7 +355,7 @@ public final class SimulatedNode {
     Serializer serializer = serialization.findSerializerFor(message);
     String manifest = Serializers.manifestFor(serializer, message);
     byte[] bytes = serialization.serialize(message).get();
-    world.lateRequests.sendOrHold(
+    world.lateRequests.sendOrDelay(
         message,
         () ->
             world.send(

@@ -198,8 +198,8 @@ public final class Simulation {
       Event next = queue.element();
       if (next.isDone() || !next.host.isAlive) {
         queue.remove();
-      } else if (next.host.held != null) {
-        next.host.held.add(queue.remove());
+      } else if (next.host.postponed != null) {
+        next.host.postponed.add(queue.remove());
       } else {
         return next;
       }
@@ -302,7 +302,7 @@ public final class Simulation {
     private final NodeClock clock = new NodeClock(() -> EPOCH_NANOS + now, () -> now);
     private final Map<String, Lane> lanes = new HashMap<>();
     private boolean isAlive = true;
-    private List<Event> held; // null unless it is frozen
+    private List<Event> postponed; // null unless it is frozen
     private long diskStalledUntil;
 
     public Host(String name, long heapBytes) {
@@ -384,7 +384,7 @@ public final class Simulation {
 
     /** Whether it is alive and not frozen. */
     public boolean isRunning() {
-      return isAlive && held == null;
+      return isAlive && postponed == null;
     }
 
     /** Drops all its tasks. If one of them calls this, it never returns. */
@@ -400,19 +400,19 @@ public final class Simulation {
 
     /** Suspends the process, as SIGSTOP does. */
     public void freeze() {
-      held = held == null ? new ArrayList<>() : held;
+      postponed = postponed == null ? new ArrayList<>() : postponed;
     }
 
     public void thaw() {
-      for (Event event : held == null ? List.<Event>of() : held) {
+      for (Event event : postponed == null ? List.<Event>of() : postponed) {
         event.nanos = now;
         event.sequence = sequence++;
         queue.add(event);
       }
-      held = null;
+      postponed = null;
     }
 
-    /** Holds up the store's threads for this long; 0 ends that for tasks that have not waited. */
+    /** Stalls the store's threads for this long; 0 ends that for tasks that have not waited. */
     public void stallDisk(long nanos) {
       diskStalledUntil = now + nanos;
     }

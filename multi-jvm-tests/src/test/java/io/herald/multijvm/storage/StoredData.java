@@ -38,8 +38,8 @@ record StoredData(Duration clockOffset) {
 
   private static final String WRITTEN_AT = "written-at";
 
-  /** These files contain the host name and a path. A node creates them again. */
-  private static final Set<String> OMITTED = Set.of("in_use.lock", "archive");
+  /** These files contain a host name or a path. A node creates them again. */
+  private static final Set<String> OMITTED = Set.of("in_use.lock", "archive", "archive-claim");
 
   static StoredData unpack(Path archive, Path directory) throws IOException {
     try (FileSystem zip = FileSystems.newFileSystem(archive)) {

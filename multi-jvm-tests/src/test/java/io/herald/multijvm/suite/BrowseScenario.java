@@ -8,6 +8,7 @@ import io.herald.testkit.NsqConnection;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** An operator finds messages with a search or a peek. */
@@ -30,6 +31,7 @@ abstract class BrowseScenario extends ClientScenario {
   }
 
   @Test
+  @Tag("long")
   void pagesListEveryMatchOnce() throws Exception {
     create(3);
     List<String> numbers = new ArrayList<>();

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -42,6 +43,7 @@ abstract class ChannelLimitsScenario extends ClientScenario {
   }
 
   @Test
+  @Tag("long")
   void aRateLimitSlowsConsumersDownAndLosesNothing() throws Exception {
     create();
     for (String limit : List.of("rate-limit=20", "rate-limit=0&rate-limit-bytes=860")) {

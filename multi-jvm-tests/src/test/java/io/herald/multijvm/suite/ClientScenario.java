@@ -17,7 +17,7 @@ abstract class ClientScenario {
 
   /**
    * Waits for a value in a channel's statistics, and returns the statistics. FIN, REQ and RDY have
-   * no response and may not have reached the topic's owner yet.
+   * no response and may not have reached the topic's leader yet.
    */
   final JsonNode awaitChannel(String channel, String pointer, int value) throws Exception {
     return Await.until(

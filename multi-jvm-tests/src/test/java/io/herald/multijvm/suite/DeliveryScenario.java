@@ -38,8 +38,8 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void aBusyConsumerOnTheOwnerLeavesTheBacklogToOthers() throws Exception {
-    try (NsqConnection near = NsqConnection.open(broker.owner().tcp())) {
+  void aBusyConsumerOnTheLeaderLeavesTheBacklogToOthers() throws Exception {
+    try (NsqConnection near = NsqConnection.open(broker.leader().tcp())) {
       near.mpub(topic, nCopies(100, new byte[] {1}));
       near.sub(topic, "channel");
       near.rdy(1);
@@ -54,7 +54,7 @@ abstract class DeliveryScenario extends ClientScenario {
 
   @Test
   void readyConsumersTakeTurnsWhicheverNodeTheyUse() throws Exception {
-    try (NsqConnection near = NsqConnection.open(broker.owner().tcp());
+    try (NsqConnection near = NsqConnection.open(broker.leader().tcp());
         NsqConnection far = consumer(topic, "channel")) {
       near.sub(topic, "channel");
       near.rdy(100);
@@ -109,7 +109,7 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
-  void aPausedChannelHoldsItsMessagesAndItsConsumersMayFinish() throws Exception {
+  void aPausedChannelKeepsItsMessagesAndItsConsumersMayFinish() throws Exception {
     try (NsqConnection paused = consumer(topic, "paused");
         NsqConnection other = consumer(topic, "other")) {
       paused.pub(topic, "before");
@@ -198,7 +198,7 @@ abstract class DeliveryScenario extends ClientScenario {
       consumer.dpub(topic, Duration.ofMinutes(10), new byte[] {1});
       awaitChannel("channel", "/deferred_count", 1);
       consumer.pub(topic, "in flight");
-      ReceivedMessage held = consumer.delivery();
+      ReceivedMessage inFlight = consumer.delivery();
       consumer.pub(topic, "queued");
       awaitChannel("channel", "/depth", 1);
       act("/channel/empty", topic, "channel");
@@ -208,7 +208,7 @@ abstract class DeliveryScenario extends ClientScenario {
         assertThat(stats.path(count).asInt()).as(count).isZero();
       }
       assertThat(stats.path("client_count").asInt()).isEqualTo(1);
-      consumer.fin(held.id());
+      consumer.fin(inFlight.id());
       Expect.nonFatal(consumer, "E_FIN_FAILED");
       consumer.pub(topic, "after");
       assertThat(consumer.delivery().text()).isEqualTo("after");

@@ -63,7 +63,7 @@ abstract class HttpConsumeScenario extends ClientScenario {
     all.forEach(each -> bodies.add(each.path("body").asText()));
     assertThat(bodies).hasSize(10);
     assertThat(all).allMatch(each -> each.path("attempts").asInt() == 1);
-    HttpProbe other = new HttpProbe(broker.owner().http()); // in a cluster, another node
+    HttpProbe other = new HttpProbe(broker.leader().http()); // in a cluster, another node
     JsonNode finished = other.post("/channel/finish" + query, receipts(all)).json();
     assertThat(finished.path("done").asInt()).isEqualTo(10);
     assertThat(finished.path("not_in_flight")).isEmpty();

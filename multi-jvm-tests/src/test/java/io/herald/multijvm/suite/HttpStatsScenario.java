@@ -185,7 +185,7 @@ abstract class HttpStatsScenario extends ClientScenario {
         .forEach(c -> channels.add(c.get("channel_name").asText()));
     assertThat(channels).containsExactly("a", "b", "c");
     List<String> topics = new ArrayList<>();
-    JsonNode all = new HttpProbe(broker.owner().http()).get("/stats?format=json").json();
+    JsonNode all = new HttpProbe(broker.leader().http()).get("/stats?format=json").json();
     all.get("topics").forEach(t -> topics.add(t.get("topic_name").asText()));
     assertThat(topics).contains(topic).isSorted();
   }

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Replays the requests of KEDA's scalers {@code nsq} and {@code metrics-api}, as
- * docs/guide/autoscaling.md configures them.
+ * docs/guide/kubernetes.md configures them.
  */
 abstract class KedaScenario extends ClientScenario {
   private static final HttpClient CLIENT =

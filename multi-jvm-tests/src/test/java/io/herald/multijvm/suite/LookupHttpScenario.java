@@ -80,11 +80,11 @@ abstract class LookupHttpScenario extends ClientScenario {
 
     JsonNode found = // a second connection would halve the throughput of some clients
         Await.until(
-            "only the owner is listed",
+            "only the leader is listed",
             () -> lookup.get("/lookup?topic=" + topic).json(),
             seen ->
                 seen.path("producers").size() == 1
-                    && seen.at("/producers/0/tcp_port").asInt() == broker.owner().tcp().getPort());
+                    && seen.at("/producers/0/tcp_port").asInt() == broker.leader().tcp().getPort());
     assertThat(keys(found)).containsExactlyInAnyOrder("channels", "producers");
     JsonNode producer = found.at("/producers/0");
     assertThat(keys(producer))
@@ -99,7 +99,7 @@ abstract class LookupHttpScenario extends ClientScenario {
             "topology_region");
     assertThat(producer.get("broadcast_address").asText()).isEqualTo("127.0.0.1");
 
-    assertThat(producer.get("http_port").asInt()).isEqualTo(broker.owner().http().getPort());
+    assertThat(producer.get("http_port").asInt()).isEqualTo(broker.leader().http().getPort());
     assertThat(lookup.get("/topics").json().get("topics"))
         .anyMatch(name -> name.asText().equals(topic));
 
@@ -230,7 +230,7 @@ abstract class LookupHttpScenario extends ClientScenario {
   }
 
   private JsonNode thisNode() throws Exception {
-    return node(broker.owner().tcp().getPort());
+    return node(broker.leader().tcp().getPort());
   }
 
   private JsonNode node(int tcpPort) throws Exception {

@@ -216,7 +216,7 @@ abstract class OrderingKeysScenario extends ClientScenario {
   void aRedrivenMessageWaitsForItsKey(String key) throws Exception {
     accepted(apply("{'channels':{'c':{'max-attempts':1,'order-by':'" + key + "'}}}"));
     publish(broker.process(), "a", 1);
-    publish(broker.owner(), "a", 2);
+    publish(broker.leader(), "a", 2);
     try (NsqConnection consumer = broker.connect()) {
       consumer.sub(topic, "c");
       consumer.rdy(10);

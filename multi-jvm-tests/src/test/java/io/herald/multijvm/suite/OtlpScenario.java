@@ -161,6 +161,7 @@ abstract class OtlpScenario extends ClientScenario {
 
   @ParameterizedTest
   @ValueSource(strings = {"wait", "reject"})
+  @Tag("long")
   void aLimitedServiceNeitherDelaysNorDuplicatesTheOthersInItsRequest(String action)
       throws Exception {
     flood(action);
@@ -180,6 +181,7 @@ abstract class OtlpScenario extends ClientScenario {
   }
 
   @Test
+  @Tag("long")
   void onlyTheLimitedServiceOverflows() throws Exception {
     flood("overflow");
 

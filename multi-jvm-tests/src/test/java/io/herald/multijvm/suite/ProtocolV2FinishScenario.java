@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -69,18 +70,18 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
 
   @ParameterizedTest
   @CsvSource({"FIN %s, E_FIN_FAILED", "REQ %s 0, E_REQ_FAILED", "TOUCH %s, E_TOUCH_FAILED"})
-  void aMessageThatAnotherClientHoldsFails(String line, String code) throws IOException {
-    try (NsqConnection holder = subscribed(topic, "{}");
+  void aMessageInFlightToAnotherClientFails(String line, String code) throws IOException {
+    try (NsqConnection consumer = subscribed(topic, "{}");
         NsqConnection other = subscribed(topic, "{}")) {
-      holder.rdy(1);
-      holder.pub(topic, "mine");
-      ReceivedMessage mine = holder.delivery();
+      consumer.rdy(1);
+      consumer.pub(topic, "mine");
+      ReceivedMessage mine = consumer.delivery();
 
       UnaryOperator<String> withId = text -> text.replace("%s", mine.id());
       other.send(withId.apply(line) + "\n");
       Expect.nonFatal(other, code);
-      holder.fin(mine.id());
-      Expect.open(holder);
+      consumer.fin(mine.id());
+      Expect.open(consumer);
     }
   }
 
@@ -198,15 +199,16 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   }
 
   @Test
+  @Tag("long")
   void touchRenewsTheDeadline() throws Exception {
     // On a busy machine, the message may time out before the TOUCH arrives.
     Await.until(
-        "a message is held for a whole timeout after its TOUCH",
-        this::millisHeldAfterTouch,
-        held -> held >= timeout.toMillis() - 10);
+        "a message is in flight for a whole timeout after its TOUCH",
+        this::millisInFlightAfterTouch,
+        inFlight -> inFlight >= timeout.toMillis() - 10);
   }
 
-  private long millisHeldAfterTouch() throws IOException {
+  private long millisInFlightAfterTouch() throws IOException {
     String fresh = broker.topic();
     try (NsqConnection connection = subscribed(fresh, shortTimeout)) {
       connection.rdy(1);
@@ -228,16 +230,16 @@ abstract class ProtocolV2FinishScenario extends ClientScenario {
   @HeraldOnly("leaves them to their timeout")
   void aClosedConsumersMessagesAreRedeliveredImmediately() throws Exception {
     try (NsqConnection other = subscribed(topic, "{}")) {
-      ReceivedMessage held;
-      try (NsqConnection holder = subscribed(topic, "{}")) {
-        holder.rdy(1);
-        holder.pub(topic, "x");
-        held = holder.delivery();
+      ReceivedMessage inFlight;
+      try (NsqConnection consumer = subscribed(topic, "{}")) {
+        consumer.rdy(1);
+        consumer.pub(topic, "x");
+        inFlight = consumer.delivery();
         other.rdy(1);
       }
       ReceivedMessage again =
           other.delivery(Duration.ofSeconds(30)).orElseThrow(); // the timeout is 60 s
-      assertThat(again.id()).isEqualTo(held.id());
+      assertThat(again.id()).isEqualTo(inFlight.id());
       assertThat(again.attempt()).isEqualTo(2);
     }
   }

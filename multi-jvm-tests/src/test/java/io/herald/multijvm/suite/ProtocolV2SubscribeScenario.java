@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -102,9 +103,9 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
       assertThat(channel.path("client_count").asInt()).isEqualTo(1);
       assertThat(channel.at("/clients/0/state").asInt()).isEqualTo(3);
       connection.cls();
-      boolean isAtOwner = broker.process().equals(broker.owner()); // other nodes do not see CLS
+      boolean isAtLeader = broker.process().equals(broker.leader()); // other nodes do not see CLS
       assertThat(broker.http().channelStats(topic, "channel").at("/clients/0/state").asInt())
-          .isEqualTo(isAtOwner ? 4 : 3);
+          .isEqualTo(isAtLeader ? 4 : 3);
     }
   }
 
@@ -113,6 +114,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
    * command closes connections while their SUB is still in progress.
    */
   @Test
+  @Tag("long")
   void consumersMayJoinAnEphemeralTopicWhileItIsBeingDeleted() throws Exception {
     topic = broker.ephemeralTopic();
     int times = broker.nodes().size() == 1 ? 60 : 4; // a cluster takes a second to re-create it
@@ -184,7 +186,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
       connection.rdy(2);
       ReceivedMessage first = connection.delivery();
       ReceivedMessage second = connection.delivery();
-      assertThat(connection.delivery(QUIET)).as("a third while two are held").isEmpty();
+      assertThat(connection.delivery(QUIET)).as("a third while two are in flight").isEmpty();
 
       connection.fin(first.id());
       ReceivedMessage third = connection.delivery();
@@ -210,7 +212,7 @@ abstract class ProtocolV2SubscribeScenario extends ClientScenario {
   }
 
   @Test
-  void aMessageIsHeldByOneConsumerOfTheChannel() throws IOException {
+  void aMessageIsInFlightToOneConsumerOfTheChannel() throws IOException {
     try (NsqConnection one = subscribed(topic);
         NsqConnection other = subscribed(topic)) {
       one.rdy(10);

@@ -55,7 +55,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
     try (NsqConnection publisher = broker.connect()) {
       flood(publisher);
       send(publisher);
-      Await.until("it is held", () -> counts(broker.http()).path("delayed_count").asInt() == 1);
+      Await.until("it is delayed", () -> counts(broker.http()).path("delayed_count").asInt() == 1);
       for (String path : new String[] {"/pub?topic=", "/mpub?topic=", "/pub?defer=1&topic="}) {
         HttpProbe.Response rejected = broker.http().post(path + topic, "line");
         assertThat(rejected.status()).as(path).isEqualTo(429);
@@ -73,12 +73,12 @@ abstract class PublishLimitsScenario extends ClientScenario {
   }
 
   @Test
-  void heldPublishesAreDiscardedWhenTheInputEnds() throws Exception {
+  void delayedPublishesAreDiscardedWhenTheInputEnds() throws Exception {
     limit("when-limited=wait");
     try (NsqConnection publisher = broker.connect()) {
       flood(publisher);
       send(publisher);
-      Await.until("it is held", () -> counts(broker.http()).path("delayed_count").asInt() == 1);
+      Await.until("it is delayed", () -> counts(broker.http()).path("delayed_count").asInt() == 1);
       send(publisher);
       publisher.shutdownOutput();
       Frame reply = publisher.read();
@@ -93,11 +93,11 @@ abstract class PublishLimitsScenario extends ClientScenario {
 
   @Test
   @Tag("long")
-  void aHeldPublisherGetsHeartbeatsAndIsNotDisconnected() throws Exception {
+  void aDelayedPublisherGetsHeartbeatsAndIsNotDisconnected() throws Exception {
     limit("when-limited=wait");
     try (NsqConnection publisher = broker.connect()) {
       flood(publisher);
-      // One write, so that the short interval applies only while the publish is held.
+      // One write, so that the short interval applies only while the publish is delayed.
       byte[] identify = CommandBytes.identify("{\"heartbeat_interval\":1000}");
       byte[] pub = CommandBytes.pub(topic, "held".getBytes(UTF_8));
       publisher.send(
@@ -176,7 +176,7 @@ abstract class PublishLimitsScenario extends ClientScenario {
   }
 
   @Test
-  void theLoudestPublishersOfATopicWithoutALimitAreListed() throws Exception {
+  void theBusiestPublishersOfATopicWithoutALimitAreListed() throws Exception {
     broker.http().change("/topic/create?topic=" + topic);
     try (NsqConnection loud = connect("{\"client_id\":\"loud\"}")) {
       Await.until(

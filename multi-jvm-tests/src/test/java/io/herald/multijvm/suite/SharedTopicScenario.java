@@ -24,7 +24,7 @@ abstract class SharedTopicScenario extends ClientScenario {
     broker.http().change("/topic/create?topic=" + topic);
     broker.http().change("/channel/create?channel=c&topic=" + topic);
     broker.http().post("/pub?topic=" + topic, "kept");
-    for (int round = 0; round < broker.nodes().size() - 1; round++) { // the owner, then a standby
+    for (int round = 0; round < broker.nodes().size() - 1; round++) { // the leader, then a standby
       JsonNode listed =
           Await.until(
               "lookup names one node",
@@ -39,13 +39,13 @@ abstract class SharedTopicScenario extends ClientScenario {
       assertThat(consumer.finishNext().text()).isEqualTo("kept");
     }
     broker.lookup().change("/topic/delete?topic=" + topic);
-    new HttpProbe(broker.owner().http()).change("/topic/delete?topic=" + topic);
+    new HttpProbe(broker.leader().http()).change("/topic/delete?topic=" + topic);
   }
 
   /** A node that shares the limit with another one needs twice as long to pay off its debt. */
   @Test
   void aPublishLimitIsDividedAmongTheNodes() throws Exception {
-    HttpProbe other = new HttpProbe(broker.owner().http());
+    HttpProbe other = new HttpProbe(broker.leader().http());
     other.change("/topic/create?topic=" + topic);
     other.change("/topic/config?publish-rate=1&when-limited=reject&topic=" + topic);
     for (HttpProbe node : List.of(broker.http(), other)) {
@@ -72,7 +72,7 @@ abstract class SharedTopicScenario extends ClientScenario {
     publishers.add(publishToBothPartitions(broker.process(), "early"));
     long between = System.currentTimeMillis() + 20;
     Await.until("some time has passed", () -> System.currentTimeMillis() > between + 20);
-    publishers.add(publishToBothPartitions(broker.owner(), "late"));
+    publishers.add(publishToBothPartitions(broker.leader(), "late"));
     for (BrokerProcess node : broker.nodes()) {
       HttpProbe http = new HttpProbe(node.http());
       for (String filter : List.of("contains=early", "to=" + between, "from=" + between)) {

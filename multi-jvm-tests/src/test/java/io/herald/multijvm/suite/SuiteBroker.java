@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.ExtensionContext.Store.CloseableResource;
 
 /**
  * The node or cluster that all scenarios of a {@link ClientSuite} share. In a cluster, all topics
- * from {@link #topic} have the same owner, and {@link #connect}, {@link #http} and {@link #lookup}
+ * from {@link #topic} have the same leader, and {@link #connect}, {@link #http} and {@link #lookup}
  * go to another node. Tests must not stop nodes.
  */
 final class SuiteBroker
@@ -35,7 +35,7 @@ final class SuiteBroker
 
   /**
    * Topics whose hash codes are equal modulo this number share a Raft group (of 3) and a shard (of
-   * 128), so their owner is known before they exist.
+   * 128), so their leader is known before they exist.
    */
   private static final int PLACEMENTS = 3 * 128;
 
@@ -50,8 +50,8 @@ final class SuiteBroker
   private final AtomicInteger names = new AtomicInteger();
   private final Callable<Nodes> start;
   private volatile Nodes nodes;
-  private volatile String ownedTopic;
-  private volatile BrokerProcess owner;
+  private volatile String ledTopic;
+  private volatile BrokerProcess leader;
   private volatile BrokerProcess entry;
 
   private record Nodes(List<BrokerProcess> all, AutoCloseable resource)
@@ -106,39 +106,39 @@ final class SuiteBroker
     if (nodes == null) {
       nodes = start.call();
       context.getStore(Namespace.create(SuiteBroker.class)).put(Nodes.class, nodes);
-      findOwner();
+      findLeader();
     }
   }
 
   /**
-   * Waits until neighboring placements have different owners. Before that, a new cluster still
+   * Waits until neighboring placements have different leaders. Before that, a new cluster still
    * spreads its leaders, and in-flight messages would be redelivered.
    */
-  private void findOwner() throws Exception {
+  private void findLeader() throws Exception {
     List<String> probes = new ArrayList<>();
     for (int placement = 0; placement < nodes().size(); placement++) {
       probes.add(name("", placement));
       new HttpProbe(nodes().get(0).http()).change("/topic/create?topic=" + probes.get(placement));
     }
-    List<BrokerProcess> owners =
+    List<BrokerProcess> leaders =
         Await.until(
-            "each node owns a topic",
+            "each node leads a topic",
             LIMIT,
             () -> {
               List<BrokerProcess> found = new ArrayList<>();
               for (String probe : probes) {
-                ownerOf(probe).ifPresent(found::add);
+                leaderOf(probe).ifPresent(found::add);
               }
               return found;
             },
             found -> Set.copyOf(found).size() == probes.size());
-    ownedTopic = probes.get(0);
-    owner = owners.get(0);
-    entry = owners.get(owners.size() - 1);
+    ledTopic = probes.get(0);
+    leader = leaders.get(0);
+    entry = leaders.get(leaders.size() - 1);
   }
 
   /** The node that runs a topic with one partition, according to lookup. */
-  Optional<BrokerProcess> ownerOf(String topic) throws Exception {
+  Optional<BrokerProcess> leaderOf(String topic) throws Exception {
     HttpProbe lookup = new HttpProbe(nodes().get(0).lookupHttp());
     List<Integer> ports = HttpProbe.producersOf(topic, lookup.get("/nodes").json());
     return nodes().stream().filter(node -> ports.equals(List.of(node.tcp().getPort()))).findAny();
@@ -147,7 +147,7 @@ final class SuiteBroker
   @Override
   public void beforeEach(ExtensionContext context) throws Exception {
     if (nodes().size() > 1) {
-      ownerOf(ownedTopic).ifPresent(this::follow);
+      leaderOf(ledTopic).ifPresent(this::follow);
     }
     ((ClientScenario) context.getRequiredTestInstance()).use(this);
   }
@@ -155,9 +155,9 @@ final class SuiteBroker
   /** If a stall has caused a failover, the balancer need not move the same shard back. */
   private synchronized void follow(BrokerProcess current) {
     if (current.equals(entry)) {
-      entry = owner;
+      entry = leader;
     }
-    owner = current;
+    leader = current;
   }
 
   @Override
@@ -171,12 +171,12 @@ final class SuiteBroker
     return nodes.all();
   }
 
-  /** The node that owns the first partition of every {@link #topic}. */
-  BrokerProcess owner() {
-    return owner;
+  /** The node that leads the first partition of every {@link #topic}. */
+  BrokerProcess leader() {
+    return leader;
   }
 
-  /** The node that clients use: in a cluster, not the {@link #owner}. */
+  /** The node that clients use: in a cluster, not the {@link #leader}. */
   BrokerProcess process() {
     return entry;
   }
@@ -203,7 +203,7 @@ final class SuiteBroker
 
   /** An existing topic without messages, for tests that only subscribe. */
   String idleTopic() {
-    return ownedTopic;
+    return ledTopic;
   }
 
   /** A unique name for an ephemeral topic. */

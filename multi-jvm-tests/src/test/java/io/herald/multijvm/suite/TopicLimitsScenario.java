@@ -9,6 +9,7 @@ import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Retention and size limits of a topic; {@code RetentionScenario} checks the store itself. */
@@ -73,6 +74,7 @@ abstract class TopicLimitsScenario extends ClientScenario {
 
   /** Publishes are retried, because space is freed only after the FINs have been stored. */
   @Test
+  @Tag("long")
   void aDeferredMessageDoesNotKeepATopicFull() throws Exception {
     configure("limit-bytes=2MiB");
     byte[] body = new byte[60_000];

@@ -420,7 +420,7 @@ public final class SimulatedRaft {
     }
 
     CompletableFuture<Boolean> transfer(Endpoint to) {
-      if (isTransferring || !rules.isOwner()) {
+      if (isTransferring || !rules.isLeader()) {
         return CompletableFuture.completedFuture(false);
       }
       isTransferring = true;

@@ -70,10 +70,7 @@ final class AbortableConnections implements SdkHttpClient {
     // Nothing to close: the JDK manages the idle connections.
   }
 
-  /**
-   * Sets SO_LINGER to 0. Otherwise, closing a TLS socket waits for a blocked write instead of
-   * aborting it.
-   */
+  /** Sets SO_LINGER to 0, so that closing a TLS socket aborts a blocked write. */
   private static final class WithoutLinger extends SSLSocketFactory {
     private final SSLSocketFactory standard;
 

@@ -44,8 +44,7 @@ import org.slf4j.LoggerFactory;
 public final class ArchiveOwner {
   /**
    * How long a data directory that may be a copy waits before it uses its owner ID. If the original
-   * is still running, it increments the ID's counter in the archive twice in this time, exposing
-   * the copy.
+   * is still running, it raises the ID's counter in the archive meanwhile, which exposes the copy.
    */
   static final Duration WATCH = Duration.ofMinutes(1);
 
@@ -54,19 +53,16 @@ public final class ArchiveOwner {
   private static final String CLAIM = "archive-claim";
 
   /**
-   * The largest increment of the counter that detects copied data directories. Increments are
-   * random, so that a copy and its original do not reach the same value.
+   * The largest counter increment. Increments are random, so a copied directory's counter differs.
    */
   private static final int STEP_MAX = 1 << 24;
 
-  /**
-   * The local counter's value if the claim file is missing; the archive's value is then adopted.
-   */
+  /** The local counter if the claim file is missing. The counter in the archive is then used. */
   private static final long UNKNOWN = -1;
 
   /**
-   * Called, possibly more than once, when the data directory turns out to be a copy. The listener
-   * must durably replace any other ID under which the original directory owns archive objects.
+   * Called, possibly more than once, when the data directory turns out to be a copy. If the
+   * listener has its own owner ID for archive objects, it must durably replace that ID too.
    */
   public interface CopyListener {
     CopyListener NONE = () -> {};
@@ -113,15 +109,11 @@ public final class ArchiveOwner {
       becomeCopy("it has been copied, moved or restored");
     } else {
       counter = Long.parseLong(lines[0]);
-      mayRunElsewhere = !lines[1].equals(mount); // on the same mount, the lock prevents it
+      mayRunElsewhere = !lines[1].equals(mount); // the directory lock covers only one mount
     }
   }
 
-  /**
-   * Reads or creates the ID of a locked data directory.
-   *
-   * @throws UncheckedIOException if its files cannot be used
-   */
+  /** Reads or creates the ID of a locked data directory, or throws UncheckedIOException. */
   public static ArchiveOwner open(Path directory, CopyListener listener) {
     try {
       return new ArchiveOwner(directory, listener, boot(), NodeClock::monotonicNanos);
@@ -181,9 +173,8 @@ public final class ArchiveOwner {
   }
 
   /**
-   * Whether this data directory must still wait to rule out that it is a copy. A fresh disk
-   * snapshot has the same counter as its original, so it is detected only once the original raises
-   * the counter in the archive.
+   * Whether this data directory must keep waiting, because it may be a copy. A copy made from a
+   * recent disk snapshot is detected only when the original next raises the counter in the archive.
    */
   private boolean isWatching() {
     long now = nanos.getAsLong();
@@ -192,9 +183,8 @@ public final class ArchiveOwner {
   }
 
   /**
-   * Saves the next counter value in the claim file and returns it, or returns empty if the write
-   * fails. A failure is tolerated, because a node with a full disk must still be able to evict its
-   * segments.
+   * Saves the next counter value. Returns empty instead of throwing, because segments must still be
+   * evicted when the disk is full.
    */
   private OptionalLong tryClaim(long next) {
     try {
@@ -213,7 +203,7 @@ public final class ArchiveOwner {
 
   private void becomeCopy(String reason) throws IOException {
     if (confirmed.isDone()) {
-      confirmed = new CompletableFuture<>(); // stop archive deletions, even if the rest fails
+      confirmed = new CompletableFuture<>(); // stops archive deletions even if this method fails
     }
     listener.onCopy();
     takeNewId();
@@ -225,10 +215,7 @@ public final class ArchiveOwner {
         reason);
   }
 
-  /**
-   * Generates and stores a new owner ID. The claim file is written last, so that after a crash in
-   * between, a copied directory is detected again.
-   */
+  /** Stores a new owner ID. The claim file is written last, so an interrupted call is repeated. */
   private void takeNewId() throws IOException {
     String next = RandomName.of("");
     write(ID, next);

@@ -61,8 +61,9 @@ final class ArchiveProbe {
   }
 
   /**
-   * Tests all request types against the archive. It first checks whether the data directory is a
-   * copy, so that a copy takes a new owner ID before it can overwrite the original's probe object.
+   * Tests all request types against the archive. First checks whether this node's data directory
+   * was copied. If so, the node takes a new ID, so that it does not overwrite the test object of
+   * the original node.
    */
   CompletableFuture<Access> run() {
     Map<Permission, Throwable> ofCounter = new ConcurrentSkipListMap<>();
@@ -100,7 +101,7 @@ final class ArchiveProbe {
                     Permission.GET,
                     new IOException("an object that was just written cannot be read"));
               }
-              if (failures.isEmpty()) { // report the counter's failures only if nothing else failed
+              if (failures.isEmpty()) {
                 failures.putAll(ofCounter);
               }
               String proof = own.join() == nonce ? key + " " + nonce : "";
@@ -133,10 +134,7 @@ final class ArchiveProbe {
     return 0;
   }
 
-  /**
-   * Returns the archive's ID, and creates it if there is none. A new ID is read back, because
-   * another node may have written one concurrently.
-   */
+  /** Reads or creates the archive's ID. A new ID is read back, as another node may write too. */
   private int identify(boolean canWrite) throws IOException {
     int id = read(ID_KEY);
     if (id != 0 || !canWrite) {
@@ -175,10 +173,7 @@ final class ArchiveProbe {
     }
   }
 
-  /**
-   * Checks that this archive has another node's probe object; see {@link
-   * SegmentArchive#verifyProof}. Blocks.
-   */
+  /** Checks that this archive has another node's probe object. Blocks. */
   Done verify(String proof) throws IOException {
     String[] parts = proof.split(" ", -1);
     int found = ObjectArchive.isKey(parts[0]) ? read(parts[0]) : 0;

@@ -27,7 +27,7 @@ public final class DamageFinder implements LogBundleReader.Remains {
     if (event instanceof MessagesAppended appended) {
       MessageBatch batch = appended.batch();
       endGap(sequenceNr, batch.baseOffset());
-      // Ignore batches past the segment's end: a former leader's unacknowledged writes.
+      // Batches past the segment's end are unacknowledged writes of a former leader.
       intactMessages += batch.baseOffset() < segment.endOffset() ? batch.count() : 0;
       nextSequenceNr = sequenceNr + 1;
       nextOffset = batch.endOffset();
@@ -51,9 +51,7 @@ public final class DamageFinder implements LogBundleReader.Remains {
     return from < to ? OffsetRanges.of(from, to) : OffsetRanges.EMPTY;
   }
 
-  /**
-   * Returns the lost events and offsets, and the intact message count. Call after the last record.
-   */
+  /** The lost events and offsets, and the intact message count. Call after the last record. */
   public Damage result() {
     endGap(Loss.END, segment.endOffset());
     return new Damage(loss, intactMessages);

@@ -41,9 +41,7 @@ final class DirectoryStore implements ObjectStore {
   private static final String TEMPORARY = ".upload-";
   private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
 
-  /**
-   * The chunk size for file I/O, because the JDK allocates a native buffer as large as each call.
-   */
+  /** The size of each read and write, because the JDK allocates a native buffer of that size. */
   private static final int STEP_BYTES = 64 << 10;
 
   /** Bytes written between fsyncs, so that the final fsync of a large object does not time out. */
@@ -54,20 +52,13 @@ final class DirectoryStore implements ObjectStore {
   private final Object directories = new Object(); // lock for creating and removing directories
   private String recorded; // the content of the "seen" file; null until it has been read
 
-  /**
-   * Creates the store without accessing the directory.
-   *
-   * @param seen a local file that records the root's path and identity once its marker has been
-   *     seen
-   */
+  /** {@code seen} is a local file in which the store records that it has found the marker file. */
   DirectoryStore(Path root, Path seen) {
     this.root = root;
     this.seen = seen;
   }
 
-  /**
-   * A store for reading an existing archive. A missing marker file means that it is not mounted.
-   */
+  /** Opens an existing archive for reading. A missing marker file means that it is unmounted. */
   static DirectoryStore existing(Path root) {
     var store = new DirectoryStore(root, null);
     store.recorded = root.toString();
@@ -140,7 +131,7 @@ final class DirectoryStore implements ObjectStore {
       }
       return range.array();
     } catch (NoSuchFileException e) {
-      isInitialized(); // throws if the archive may just be unmounted
+      isInitialized(); // throws if the archive seems to be unmounted
       throw ObjectStore.missing();
     }
   }
@@ -149,7 +140,7 @@ final class DirectoryStore implements ObjectStore {
   public void delete(String key) throws IOException {
     Path file = root.resolve(key);
     if (!Files.deleteIfExists(file)) {
-      isInitialized(); // throws if the archive may just be unmounted
+      isInitialized(); // throws if the archive seems to be unmounted
       return;
     }
     synchronized (directories) {
@@ -182,10 +173,7 @@ final class DirectoryStore implements ObjectStore {
         objects, isFull ? Optional.of(objects.get(objectsMax - 1).key()) : Optional.empty());
   }
 
-  /**
-   * Lists the files under a directory, depth first and by name. The listing resumes after the path
-   * {@code after}, or starts at the beginning if that is null.
-   */
+  /** Lists files depth first, in name order. Skips those up to {@code after}, if it is not null. */
   private void collect(Path directory, Path after, List<Listed> objects, int objectsMax)
       throws IOException {
     Path first = after == null ? null : directory.resolve(after.getName(directory.getNameCount()));
@@ -217,8 +205,8 @@ final class DirectoryStore implements ObjectStore {
         Files.deleteIfExists(path);
       }
     } else if (ObjectArchive.isKey(name) && attributes.isDirectory()) {
-      if (FileStatus.isDirectory(
-          path, LinkOption.NOFOLLOW_LINKS)) { // skip symlinks: listed files may be deleted
+      // Do not follow a symlink out of the archive, because Herald may delete the listed files.
+      if (FileStatus.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
         collect(path, null, objects, objectsMax);
       }
     } else if (ObjectArchive.isKey(name)) {

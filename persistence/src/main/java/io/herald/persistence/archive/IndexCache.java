@@ -5,10 +5,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/**
- * The most recently used index ranges of objects, so that reading one more message from a segment
- * takes a single request. Thread-safe.
- */
+/** Caches the indexes of archived segments, so that a read takes one request. Thread-safe. */
 final class IndexCache {
   /** The heap size of an entry without its content. */
   private static final int ENTRY_BYTES = 512;
@@ -18,10 +15,8 @@ final class IndexCache {
   private final Map<Range, byte[]> ranges = new LinkedHashMap<>(64, 0.75f, true);
   private long bytes;
 
-  /** A range of the object with this key and size. */
   record Range(String key, long objectBytes, long position, int bytes) {}
 
-  /** Creates a cache that uses at most a sixteenth of the budget, and at most 4 MiB. */
   IndexCache(HeapBudget budget) {
     this.budget = budget;
     this.bytesMax = Math.min(4 << 20, budget.bytesMax() / 16);

@@ -112,10 +112,8 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   /**
-   * Opens the archive for the embedded store of an actor system, without waiting for the object
-   * store. It is closed when the system terminates.
-   *
-   * @return empty if the settings name no archive
+   * Opens the configured archive, if any, without contacting it. The archive is closed when the
+   * actor system terminates.
    */
   public static Optional<SegmentArchive> open(
       ClassicActorSystemProvider system, ArchiveSettings settings) {
@@ -156,8 +154,8 @@ public final class ObjectArchive implements SegmentArchive {
       return S3Store.of(settings, timeout);
     } catch (NoClassDefFoundError e) {
       throw new IllegalStateException(
-          "an archive in S3 needs s3 and url-connection-client from software.amazon.awssdk on the"
-              + " class path",
+          "an archive in S3 needs s3 and url-connection-client"
+              + " from software.amazon.awssdk on the class path",
           e);
     }
   }
@@ -350,7 +348,7 @@ public final class ObjectArchive implements SegmentArchive {
     try {
       return Optional.of(reader.second().next()).filter(events -> !events.isEmpty());
     } catch (LogBundleReader.CorruptException e) {
-      shared.indexes().forget(key); // the operator may restore the object
+      shared.indexes().forget(key); // the operator may replace the corrupt object
       throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
     } catch (IOException e) {
       if (reader.first().isClosed()) {

@@ -19,32 +19,21 @@ interface ObjectStore {
   /** Stores an object atomically and durably, and verifies it against the digest. */
   void put(String key, Content content, Digest digest) throws IOException;
 
-  /**
-   * Reads a range of an object.
-   *
-   * @param objectBytes the expected size; an object of another size is corrupt
-   */
+  /** Reads a range of an object. The object is corrupt unless its size is {@code objectBytes}. */
   byte[] get(String key, long objectBytes, long position, int bytes) throws IOException;
 
   /** Deletes an object if it exists. */
   void delete(String key) throws IOException;
 
-  /**
-   * Lists some of the objects under a prefix.
-   *
-   * @param token empty for the first page, and then {@link Page#next}
-   */
+  /** Lists a page of objects. The token is empty for the first page, and then {@link Page#next}. */
   Page list(String prefix, Optional<String> token, int objectsMax) throws IOException;
 
-  /** Releases the connections and threads of the store. */
   default void close() {}
 
-  /** The exception for an object that does not exist. */
   static ArchiveException missing() {
     return new ArchiveException(Kind.MISSING, "the object does not exist");
   }
 
-  /** Fails unless an object has the expected size. */
   static void checkSize(long actual, long expected) throws ArchiveException {
     if (actual != expected) {
       throw new ArchiveException(
@@ -61,7 +50,7 @@ interface ObjectStore {
   final class DeniedException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    /** Whether an upload was stored, and only the request that checks it was denied. */
+    /** True if the upload itself succeeded, and only the read that verifies it was denied. */
     final boolean isReadBack;
 
     DeniedException(String message, Throwable cause) {
@@ -79,18 +68,10 @@ interface ObjectStore {
     InputStream open() throws IOException;
   }
 
-  /**
-   * Part of a listing.
-   *
-   * @param next the token for the next page; empty on the last page
-   */
+  /** Part of a listing. {@code next} is the token for the next page; empty on the last one. */
   record Page(List<Listed> objects, Optional<String> next) {}
 
-  /**
-   * The size and checksum of an object.
-   *
-   * @param md5 in Base64, as in the Content-MD5 header
-   */
+  /** The size and checksum of an object. The MD5 is in Base64, as in the Content-MD5 header. */
   record Digest(long bytes, String md5) {
     static Digest of(Content content) throws IOException {
       MessageDigest md5 = newMd5();

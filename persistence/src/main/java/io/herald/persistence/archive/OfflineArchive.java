@@ -14,7 +14,7 @@ public final class OfflineArchive implements AutoCloseable {
   private final Workers reads;
   private final RangeReader.Shared shared;
 
-  /** Opens the archive without contacting it; the settings must name one. */
+  /** Creates a reader without contacting the archive. The settings must specify an archive. */
   public OfflineArchive(ArchiveSettings settings) {
     Duration timeout = ConfigFactory.load().getDuration(ObjectArchive.TIMEOUT);
     ObjectStore store =

@@ -18,22 +18,18 @@ import java.util.function.Predicate;
  * <p>One thread reads at a time. Any thread may close the reader, which does not block.
  */
 final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
-  /**
-   * How many bytes at the end of an archived segment are fetched in one request. They usually
-   * contain the object's table of contents, its last part, and the index of its second-to-last
-   * part.
-   */
+  /** The bytes at the end of an object, fetched in one request: usually enough for its indexes. */
   private static final int TAIL_BYTES = 48 << 10;
 
-  /** The largest forward skip that still counts as sequential, because reads skip frame headers. */
+  /**
+   * Sequential reads skip frame headers, so a forward skip up to this size counts as sequential.
+   */
   private static final int GAP_BYTES_MAX = 4 << 10;
 
   private static final int FIRST_BYTES = 64 << 10;
   private static final int NEEDED_BYTES_MAX = 256 << 10;
 
-  /**
-   * The size of a read-ahead request: just under 1 MiB, so that two buffers fit a 2 MiB GC region.
-   */
+  /** Just under 1 MiB, so that two read-ahead buffers fit a 2 MiB GC region. */
   private static final int AHEAD_RANGE_BYTES = 1000 << 10;
 
   private static final int AHEAD_BYTES_MAX = 4 * AHEAD_RANGE_BYTES;
@@ -128,7 +124,7 @@ final class RangeReader implements LogBundleReader.Bytes, AutoCloseable {
     }
   }
 
-  /** Returns the range that contains a position, and moves the read-ahead along. */
+  /** Returns the range that contains a position, and advances the read-ahead window. */
   private synchronized Range rangeAt(long position, int wanted) throws IOException {
     if (isClosed) {
       throw new IOException("the read was canceled");

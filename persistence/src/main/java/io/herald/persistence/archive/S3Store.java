@@ -40,10 +40,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 import software.amazon.awssdk.services.s3.model.ServerSideEncryption;
 
-/**
- * Objects in an S3 bucket. This is the only class that uses the AWS SDK, so a node without a bucket
- * does not load it.
- */
+/** Objects in an S3 bucket. A node without a bucket never loads this class or the AWS SDK. */
 final class S3Store implements ObjectStore {
   private static final int FORBIDDEN = 403;
   private static final int RANGE_NOT_SATISFIABLE = 416;
@@ -80,7 +77,7 @@ final class S3Store implements ObjectStore {
               .httpClient(new Throttled(new AbortableConnections(timeout)))
               .serviceConfiguration(
                   s3 -> s3.chunkedEncodingEnabled(settings.archiveChunkedEncoding()))
-              // Otherwise, the SDK adds a trailing checksum, which needs chunked encoding.
+              // By default, the SDK adds a trailing checksum, which needs chunked encoding.
               .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
               .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED);
       endpoint.ifPresent(
@@ -95,10 +92,7 @@ final class S3Store implements ObjectStore {
     return client;
   }
 
-  /**
-   * The region for a custom endpoint, us-east-1 by default. Vendors other than Amazon need a region
-   * only for the request signature, and most accept any.
-   */
+  /** The region for a custom endpoint. It is only used for signing; most vendors accept any. */
   private static Region region() {
     return new AwsRegionProviderChain(
             new SystemSettingsRegionProvider(),
@@ -231,7 +225,7 @@ final class S3Store implements ObjectStore {
     Optional<String> next =
         Optional.ofNullable(page.nextContinuationToken()).filter(text -> !text.isEmpty());
     if (next.isEmpty() ? Boolean.TRUE.equals(page.isTruncated()) : next.equals(token)) {
-      throw new IOException("the listing is incomplete, and the server does not continue it");
+      throw new IOException("the listing is truncated, but has no new continuation token");
     }
     return new Page(objects, next);
   }

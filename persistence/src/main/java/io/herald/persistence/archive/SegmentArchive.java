@@ -18,17 +18,12 @@ import java.util.concurrent.CompletionStage;
  * /}. A name has 1 to 200 characters from {@code A-Za-z0-9._=-} and does not start with a period.
  */
 public interface SegmentArchive {
-  /**
-   * An object that has been uploaded and verified.
-   *
-   * @param bytes the size of the object, which {@link #read} needs
-   */
+  /** An object that has been uploaded and verified. {@link #read} needs its size. */
   record Uploaded(long bytes) {}
 
   /** The part of an object that cannot be read, and the number of messages that are intact. */
   record Damage(ArchivedCopy.Loss loss, long intactMessages) {}
 
-  /** An object in a listing. */
   record Listed(String key, long bytes) {}
 
   /** A permission that Herald needs, named as in an S3 policy. */
@@ -68,10 +63,7 @@ public interface SegmentArchive {
   /** The value of {@code --archive}, for log and error messages. */
   String location();
 
-  /**
-   * The data directory's ID. It changes if a {@link #probe} finds that the directory is a copy of
-   * another one.
-   */
+  /** The ID of this node's data directory. It changes if the directory turns out to be a copy. */
   String directoryId();
 
   /**
@@ -96,10 +88,7 @@ public interface SegmentArchive {
    */
   CompletionStage<Done> verifyProof(String proof);
 
-  /**
-   * An exception that describes the stall if a request has had no response for several seconds;
-   * otherwise empty.
-   */
+  /** Describes the problem if a request has had no response for several seconds; else empty. */
   Optional<ArchiveException> stall();
 
   /** Downloads an object and verifies that all events of the log can be read from it. */
@@ -111,13 +100,9 @@ public interface SegmentArchive {
    */
   CompletionStage<Damage> findDamage(String key, Segment segment, String persistenceId);
 
-  /**
-   * Verifies that the local replica of a segment could be uploaded, and fails with {@code LOCAL} if
-   * not.
-   */
+  /** Checks that this node's copy of a segment can be uploaded; fails with {@code LOCAL} if not. */
   CompletionStage<Done> verifyLocal(String persistenceId, Segment segment);
 
-  /** Copies an object of this size to a new key. */
   CompletionStage<Done> copy(String key, long bytes, String newKey);
 
   /**

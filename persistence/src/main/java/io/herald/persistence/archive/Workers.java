@@ -28,17 +28,11 @@ import java.util.function.LongUnaryOperator;
 final class Workers {
   private static final ThreadLocal<Call<?>> CURRENT = new ThreadLocal<>();
 
-  /**
-   * Aborts calls that have timed out. Closing a connection can block, so it must not run on the
-   * timer thread.
-   */
+  /** Aborts calls that have timed out. That can block, so it must not run on the timer thread. */
   private static final NodeRuntime.Local<Executor> ABORTS =
       new NodeRuntime.Local<>(() -> NodeRuntime.current().pool("herald-archive-abort", 4));
 
-  /**
-   * How often a throttled call reports progress while it pauses, which also lets it notice
-   * cancellation.
-   */
+  /** How often a call that is paused by the rate limit checks whether it has been canceled. */
   private static final long PAUSE_STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   private final ExecutorService pool;
@@ -52,10 +46,7 @@ final class Workers {
     this(name, threads, timeout, bytes -> 0);
   }
 
-  /**
-   * Creates rate-limited workers; {@code pauseNanos} maps a byte count to the pause in {@link
-   * #throttle}.
-   */
+  /** Creates rate-limited workers. {@code pauseNanos} maps a byte count to the required pause. */
   Workers(String name, int threads, Duration timeout, LongUnaryOperator pauseNanos) {
     this.pauseNanos = pauseNanos;
     this.timeout = timeout;
@@ -78,7 +69,7 @@ final class Workers {
         running.stream().mapToLong(call -> now - call.ownProgressNanos).max().orElse(0));
   }
 
-  /** Waits for another call, and counts its completion as progress. */
+  /** Waits for a nested request. Its completion restarts the timeout of this thread's call. */
   static <T> T await(CompletableFuture<T> call) throws IOException {
     try {
       T value = NodeRuntime.current().await(call);

@@ -11,8 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Checks at startup that a Cassandra cluster's schema, replication and commit log settings are
- * usable.
+ * Checks Cassandra's schema, replication and commit log settings at startup.
  *
  * @param requireDurable whether to reject a cluster that acknowledges writes before fsync
  */
@@ -101,7 +100,7 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
     return Optional.empty();
   }
 
-  /** Also parses {@code 3/1}, Cassandra's notation for transient replication. */
+  /** Parses a replication factor, including the transient form {@code 3/1}, which counts as 3. */
   private static int leadingNumber(String factor) {
     String digits = factor.replaceFirst("\\D.*", "");
     return digits.isEmpty() ? 0 : Integer.parseInt(digits);

@@ -21,10 +21,7 @@ public final class CassandraConfig {
 
   private CassandraConfig() {}
 
-  /**
-   * The configuration for an ActorSystem that uses the Cassandra store. It overrides the reference
-   * configuration.
-   */
+  /** The settings that an ActorSystem needs, on top of the defaults, to use the Cassandra store. */
   public static Config of(CassandraContact contact) {
     Map<String, Object> own = new LinkedHashMap<>();
     own.put("akka.persistence.cassandra.journal.keyspace", contact.keyspace());

@@ -102,10 +102,7 @@ public final class CassandraConnection implements AutoCloseable {
     return CqlSession.builder().withConfigLoader(DriverConfigLoader.fromString(config)).build();
   }
 
-  /**
-   * Fails if the data center has no nodes. The driver uses only local nodes, so every request would
-   * fail.
-   */
+  /** Fails if the configured data center has no nodes, because the driver uses no others. */
   private static CassandraConnection inDatacenter(CassandraConnection connection)
       throws CassandraException {
     String wanted = connection.contact.datacenter();

@@ -12,9 +12,7 @@ import java.util.List;
  *
  * @param addresses the contact points, as {@code host:port}
  * @param datacenter the data center whose nodes are used
- * @param keyspace the keyspace of all of Herald's tables
  * @param username empty if Cassandra requires no login
- * @param password the user's password
  */
 public record CassandraContact(
     List<String> addresses, String datacenter, String keyspace, String username, String password) {

@@ -60,10 +60,7 @@ public final class CassandraLeaseTable implements LeaseTable {
                     : new Renewal(false, renewals(result).orElse(-1)));
   }
 
-  /**
-   * Reads all sessions. The table is small: one row for each running node, and a few left by killed
-   * nodes.
-   */
+  /** Reads only the first page of results, because the table has about one row per node. */
   @Override
   public CompletionStage<Map<String, Long>> sessions() {
     return execute("SELECT session, renewals FROM " + sessions)
@@ -120,7 +117,7 @@ public final class CassandraLeaseTable implements LeaseTable {
         .thenApply(AsyncResultSet::wasApplied);
   }
 
-  /** The settings that the nodes have agreed on, excluding per-node values. Blocks. */
+  /** Reads the cluster-wide settings that the nodes have stored in Cassandra. Blocks. */
   public DataSettings settings() throws IOException {
     return settingsIn(settingsRow());
   }

@@ -10,24 +10,18 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 
-/**
- * Herald's tables in Cassandra. Only {@code herald schema apply} creates them; a node never does.
- */
+/** Herald's tables in Cassandra. Only {@code herald schema apply} creates them, never a node. */
 public final class CassandraSchema {
   /** The version of the tables that this release needs. */
   public static final int VERSION = 1;
 
-  /**
-   * The version of the event format. It increases when a release cannot read the previous release's
-   * events.
-   */
+  /** The event format. It increases when a release cannot read its predecessor's events. */
   private static final int EVENT_FORMAT = 2;
 
   private static final String VERSION_TABLE = "schema_version";
@@ -68,10 +62,7 @@ public final class CassandraSchema {
     return rows.isEmpty() ? OptionalInt.empty() : OptionalInt.of(rows.get(0).getInt("version"));
   }
 
-  /**
-   * An ID for the keyspace that is unique across clusters: the ID that Cassandra assigned to one of
-   * its tables. The schema must exist.
-   */
+  /** A globally unique ID for the keyspace: that of its version table, which must exist. */
   public String id() {
     return keyspaceMetadata()
         .getTable(VERSION_TABLE)
@@ -97,9 +88,8 @@ public final class CassandraSchema {
    *     statement
    */
   public List<String> apply(int replicationFactor) throws CassandraException {
-    // Otherwise the driver reloads the whole schema one second after each burst of changes.
+    // Turn off schema metadata, or the driver reloads the whole schema after each burst of changes.
     connection.session().setSchemaMetadataEnabled(false);
-    List<String> done = new ArrayList<>();
     try {
       OptionalInt before = version();
       if (before.isPresent() && before.getAsInt() > VERSION) {
@@ -108,22 +98,14 @@ public final class CassandraSchema {
       if (before.isPresent()) {
         checkEvents();
       }
-      Map<String, String> replication = replication();
-      if (replication.isEmpty()) {
-        int replicas = replicas(replicationFactor);
-        define(createKeyspace(connection.contact(), replicas));
-        done.add("created keyspace " + keyspace + ", replication factor " + replicas);
-      } else {
-        done.add("keyspace " + keyspace + " exists; keeping its replication " + replication);
-      }
+      String keyspaceStep = ensureKeyspace(replicationFactor);
       for (String statement : statements(tables(keyspace))) {
         define(statement);
       }
       execute(writeVersion(keyspace, EVENTS, EVENT_FORMAT));
-      execute(writeVersion(keyspace, TABLES, VERSION)); // last: marks the schema as complete
-      done.add(
-          "schema version " + VERSION + (before.isPresent() ? " was already applied" : " applied"));
-      return done;
+      execute(writeVersion(keyspace, TABLES, VERSION)); // marks the schema as complete
+      String outcome = before.isPresent() ? " was already applied" : " applied";
+      return List.of(keyspaceStep, "schema version " + VERSION + outcome);
     } catch (DriverTimeoutException slow) {
       throw new CassandraException(
           "the schema is not complete yet: "
@@ -138,11 +120,18 @@ public final class CassandraSchema {
     }
   }
 
-  /**
-   * Checks that this release can use the schema.
-   *
-   * @throws CassandraException if it cannot; the message says what to do
-   */
+  /** Creates the keyspace if it is missing, and returns a line for the operator. */
+  private String ensureKeyspace(int replicationFactor) throws CassandraException {
+    Map<String, String> replication = replication();
+    if (!replication.isEmpty()) {
+      return "keyspace " + keyspace + " exists; keeping its replication " + replication;
+    }
+    int replicas = replicas(replicationFactor);
+    define(createKeyspace(connection.contact(), replicas));
+    return "created keyspace " + keyspace + ", replication factor " + replicas;
+  }
+
+  /** Checks that this release can use the schema. If not, the exception says what to do. */
   public void check() throws CassandraException {
     String apply =
         "run: herald schema apply --cassandra "
@@ -180,14 +169,13 @@ public final class CassandraSchema {
                   : "data in format " + found.getAsInt())
               + ", but this release reads format "
               + EVENT_FORMAT
-              + ": start with another --cassandra-keyspace, or with the release that wrote"
-              + " it");
+              + ": start with another --cassandra-keyspace, or with the release that wrote it");
     }
   }
 
   private String isNewer(int found) {
-    return ("the schema in keyspace %s has version %d, but this release supports only %d: use a newer"
-            + " Herald")
+    return ("the schema in keyspace %s has version %d, but this release supports only %d:"
+            + " use a newer Herald")
         .formatted(keyspace, found, VERSION);
   }
 
@@ -227,8 +215,7 @@ public final class CassandraSchema {
     while (!connection.session().checkSchemaAgreement()) {
       if (System.nanoTime() - start > STATEMENT_LIMIT.toNanos()) {
         throw new CassandraException(
-            "cannot apply the schema: the Cassandra nodes have not reached schema"
-                + " agreement after "
+            "cannot apply the schema: the Cassandra nodes have not reached schema agreement after "
                 + STATEMENT_LIMIT.toSeconds()
                 + " s; check nodetool describecluster, then apply it again");
       }
@@ -259,10 +246,7 @@ public final class CassandraSchema {
     }
   }
 
-  /**
-   * Splits a CQL script into statements. Each must end with a semicolon, and comments must be on
-   * separate lines.
-   */
+  /** Splits a CQL script at its semicolons. Comments must be on separate lines. */
   private static List<String> statements(String cql) {
     String code = String.join("\n", cql.lines().filter(line -> !line.startsWith("--")).toList());
     return Arrays.stream(code.split(";")).map(String::strip).filter(s -> !s.isEmpty()).toList();

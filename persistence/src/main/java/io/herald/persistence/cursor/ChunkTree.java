@@ -10,13 +10,9 @@ package io.herald.persistence.cursor;
  * @param <C> the type of the chunks
  */
 abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
-  /**
-   * Maximum number of entries per chunk: few enough to copy cheaply, and enough to make the
-   * overhead of branches small.
-   */
+  /** The most entries per chunk. Larger chunks cost more to copy, and smaller ones more memory. */
   static final int CHUNK_MAX = 128;
 
-  /** The number of entries. */
   final int size;
 
   /** The first offset, inclusive; undefined if there are no entries. */
@@ -39,10 +35,7 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     this.height = height;
   }
 
-  /**
-   * A change to a tree. Each subtree is passed with the offset range {@code [low, high)} that it is
-   * responsible for.
-   */
+  /** A change to a tree. {@code [low, high)} is the offset range that the given subtree covers. */
   interface Edit<C extends Chunk<C>> {
     /** Whether the change may affect this subtree. */
     boolean touches(ChunkTree<C> part, long low, long high);
@@ -72,13 +65,9 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     /** The entries, or parts of entries, in {@code [low, high)}. */
     abstract ChunkTree<C> slice(long low, long high);
 
-    /**
-     * Whether this chunk's last entry and the next chunk's first entry must be merged into one
-     * entry.
-     */
+    /** Whether this chunk's last entry and the next chunk's first entry must be merged. */
     abstract boolean continuesIn(C next);
 
-    /** These entries, followed by those of the next chunk. */
     abstract ChunkTree<C> followedBy(C next);
   }
 
@@ -106,7 +95,6 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     }
   }
 
-  /** The chunk that has the entry with this index. */
   final Place<C> place(int index) {
     ChunkTree<C> part = this;
     int first = 0;
@@ -118,7 +106,7 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     return new Place<>(part.chunk(), first);
   }
 
-  /** The index of the first entry that contains an offset or follows it; the size if none does. */
+  /** The index of the first entry that ends after an offset; {@link #size} if there is none. */
   final int indexAt(long offset) {
     ChunkTree<C> part = this;
     int first = 0;
@@ -194,7 +182,7 @@ abstract class ChunkTree<C extends ChunkTree.Chunk<C>> {
     return new Branch<>(left, right);
   }
 
-  /** A branch of two trees whose heights differ by at most two. */
+  /** Joins two trees whose heights differ by at most two, with an AVL rotation if necessary. */
   private static <C extends Chunk<C>> ChunkTree<C> balanced(ChunkTree<C> left, ChunkTree<C> right) {
     if (left.height > right.height + 1 && left instanceof Branch<C> tall) {
       return tall.right.height > tall.left.height && tall.right instanceof Branch<C> inner

@@ -1,7 +1,5 @@
 package io.herald.persistence.cursor;
 
-import io.herald.persistence.cursor.CursorState.Counters;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.serialization.LazilyStored;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,7 +7,7 @@ import java.util.List;
 /** A change to a channel's cursor on one partition, applied by {@link CursorState#apply}. */
 public sealed interface CursorEvent {
 
-  /** The number of ranges, pending messages and spans, which determines the stored size. */
+  /** The number of entries in the event's collections, as a measure of its stored size. */
   default long entryCount() {
     return 0;
   }
@@ -23,7 +21,6 @@ public sealed interface CursorEvent {
    */
   record CursorOpened(long startOffset, long replayedTo, long seekCount)
       implements CursorEvent, LazilyStored {
-    /** A channel whose seeks are counted from 0. */
     public CursorOpened(long startOffset, long replayedTo) {
       this(startOffset, replayedTo, 0);
     }
@@ -86,7 +83,6 @@ public sealed interface CursorEvent {
           parked, 0, 0);
     }
 
-    /** A flush that leaves the counters and the parked messages unchanged. */
     public CursorAdvanced(
         long ackFloor,
         OffsetRanges finished,
@@ -111,7 +107,6 @@ public sealed interface CursorEvent {
           DeferredSpan.Changes.NONE);
     }
 
-    /** A copy with the given {@code number} and {@code follows}. */
     public CursorAdvanced numbered(long newNumber, long newFollows) {
       return new CursorAdvanced(
           ackFloor,
@@ -196,9 +191,18 @@ public sealed interface CursorEvent {
   /**
    * The channel was moved backward or forward: everything from {@code offset} on counts as unread.
    *
-   * @param replayedTo see {@link CursorState}
-   * @param isRewind whether the messages below {@code offset} keep their state; otherwise they
+   * @param replayedTo messages below this offset count as replayed; see {@link CursorState}
+   * @param isRewind if true, the messages below {@code offset} keep their state; if false, they
    *     count as finished
    */
   record CursorSeeked(long offset, long replayedTo, boolean isRewind) implements CursorEvent {}
+
+  /** The number of REQ commands and of timeouts since the channel was created. */
+  record Counters(long requeued, long timedOut) {
+    public static final Counters ZERO = new Counters(0, 0);
+
+    Counters max(Counters other) {
+      return new Counters(Math.max(requeued, other.requeued), Math.max(timedOut, other.timedOut));
+    }
+  }
 }

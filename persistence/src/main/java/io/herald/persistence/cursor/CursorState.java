@@ -1,17 +1,12 @@
 package io.herald.persistence.cursor;
 
-import io.herald.persistence.cursor.ChunkTree.Place;
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
-import io.herald.persistence.serialization.Codec;
-import io.herald.persistence.serialization.Codec.VarintReader;
-import io.herald.persistence.serialization.Codec.VarintWriter;
-import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 
 /**
  * The durable state of a channel on one partition. Immutable, so that a replay onto {@link
@@ -48,38 +43,33 @@ public record CursorState(
   /**
    * The seeks of a channel, each of which may cause finished messages to be delivered again.
    *
-   * @param count the number of seeks. If the channel replays retained messages, the count starts at
-   *     the channel's creation time, so that it differs from the count of a deleted channel with
-   *     the same name
+   * @param count the number of seeks. For a channel that is created to replay retained messages, it
+   *     starts at the creation time instead of 0, to differ from an earlier channel of the same
+   *     name
    * @param lastOffset the target offset of the latest seek
    */
   public record Seeks(long count, long lastOffset) {
     public static final Seeks NONE = new Seeks(0, 0);
 
-    /**
-     * The seek generation of the message at this offset. It increases whenever a seek moves the
-     * channel to or before the offset, so that the message is read again.
-     */
+    /** A number that increases whenever a seek causes the given offset to be read again. */
     public long generation(long offset) {
       return offset >= lastOffset ? count : count - 1;
     }
   }
 
   /**
-   * The maximum number of separate ranges of unfinished messages that fits in every kind of store.
-   * A snapshot must fit in a Raft entry of 8 MiB. A range takes two or three bytes, unless it has
-   * more than 16,383 messages, and 3 MiB are reserved for attempts and due times.
+   * The maximum number of separate ranges of unfinished messages. It is chosen so that a snapshot
+   * fits in every kind of store, including in a Raft entry of 8 MiB. Of that, 3 MiB are reserved
+   * for attempts and due times. A range of up to 16,383 messages takes two or three bytes.
    */
   public static final int RANGES_MAX = 1_500_000;
 
   /**
-   * If a cursor flush was lost, the messages that it covered are marked as never delivered, with
-   * one entry each, up to this limit. A limit is needed because billions of offsets may be affected
-   * after a restore.
+   * The maximum number of messages that are individually marked as never delivered after a cursor
+   * write was lost. Without a limit, restoring a backup could create billions of entries.
    */
   private static final int UNKNOWN_MAX = 100_000;
 
-  /** Creates a cursor with flush number 0 and no seeks. */
   public CursorState(
       long ackFloor,
       OffsetRanges acked,
@@ -92,7 +82,6 @@ public record CursorState(
     this(ackFloor, acked, readTo, pending, retired, replayedTo, counters, parked, 0, Seeks.NONE);
   }
 
-  /** A cursor with zero counters and no parked messages. */
   public CursorState(
       long ackFloor,
       OffsetRanges acked,
@@ -103,7 +92,6 @@ public record CursorState(
     this(ackFloor, acked, readTo, pending, retired, replayedTo, Counters.ZERO, List.of());
   }
 
-  /** A cursor without retired messages. */
   public CursorState(long ackFloor, OffsetRanges acked, long readTo, PendingMessages pending) {
     this(ackFloor, acked, readTo, pending, RetiredMessages.NONE, 0);
   }
@@ -117,12 +105,12 @@ public record CursorState(
         .parking(parked);
   }
 
-  /** Messages that were read and not finished at the last flush, except parked ones. */
+  /** The messages that were read but not finished, except deferred ones that wait in the log. */
   public OffsetRanges unfinished() {
     return acked.gapsWithin(ackFloor, readTo);
   }
 
-  /** The number of ranges, pending messages and spans, which determines the stored size. */
+  /** The number of entries in the cursor's collections, as a measure of its stored size. */
   public long entryCount() {
     return (long) acked.rangeCount() + pending.size() + parked.size();
   }
@@ -162,7 +150,7 @@ public record CursorState(
     return new CursorState(ackFloor, acked, readTo, pending, retired, replayedTo, counters, spans);
   }
 
-  /** The state after an event, except for the counters and the flush number. */
+  /** Applies an event to the offsets and messages only; {@link #apply} updates the other fields. */
   private CursorState position(CursorEvent event) {
     if (event instanceof CursorAdvanced advanced) {
       return onAdvanced(advanced);
@@ -213,9 +201,9 @@ public record CursorState(
     DeferredSpan.Changes spans = event.parked();
     PendingMessages changes = event.pending();
     if (!spans.unfinished().isEmpty()) {
-      // These deferred messages used to be summarized in a span and are now tracked
-      // individually. The flush that stored their due times may have been lost, so mark them
-      // as never delivered, which makes the channel check their due times again.
+      // These deferred messages were stored only as part of a summary (a DeferredSpan) until now.
+      // The write with their individual due times may have been lost, so mark them as never
+      // delivered, which makes the channel read their due times from the log again.
       OffsetRanges read = spans.unfinished().within(0, readTo);
       OffsetRanges unparked = read.without(read.within(ackFloor, readTo).without(acked));
       changes = PendingMessages.neverDelivered(unparked).overriddenBy(changes);
@@ -284,17 +272,6 @@ public record CursorState(
   }
 
   /**
-   * The number of REQ commands and of timeouts since the channel was created. Both are monotonic.
-   */
-  public record Counters(long requeued, long timedOut) {
-    public static final Counters ZERO = new Counters(0, 0);
-
-    Counters max(Counters other) {
-      return new Counters(Math.max(requeued, other.requeued), Math.max(timedOut, other.timedOut));
-    }
-  }
-
-  /**
    * The messages that count as finished although no client finished them.
    *
    * @param dead messages that were moved to the dead-letter topic
@@ -328,386 +305,16 @@ public record CursorState(
               skipped.with(moreSkipped, floor));
     }
 
-    /** Sets the number of dropped messages, unless the current number is higher. */
     RetiredMessages withDropped(long count) {
       return count <= dropped ? this : new RetiredMessages(dead, expired, count, skipped);
     }
 
-    /**
-     * Removes the messages at or above {@code offset}, because they will be redelivered or are
-     * lost.
-     */
+    /** Forgets the messages from {@code offset} on, because they will be read again or are lost. */
     public RetiredMessages below(long offset) {
       return isEmpty()
           ? this
           : new RetiredMessages(
               dead.below(offset), expired.below(offset), dropped, skipped.below(offset));
-    }
-  }
-
-  /**
-   * The unfinished messages that were delivered more than once, have failed or are deferred: their
-   * attempts, failures and due times. Immutable and sorted by offset; versions share their
-   * unchanged parts ({@link ChunkTree}).
-   *
-   * <p>An unfinished message that is not listed was delivered once, has not failed and is not
-   * deferred. The most common case therefore uses no space.
-   */
-  public static final class PendingMessages {
-    public static final PendingMessages EMPTY = new PendingMessages(Entries.NONE);
-
-    /** The attempt count of an unfinished message that has no entry. */
-    public static final int DEFAULT_ATTEMPTS = 1;
-
-    /**
-     * The encoding. Most messages need two or three bytes.
-     *
-     * <pre>
-     *   count { offset - previous offset (from 0)   (failures * 65536 + attempts) * 2 + (1 if due)
-     *           [due - previous due (from 0, signed)] }
-     * </pre>
-     */
-    public static final Codec<PendingMessages> CODEC =
-        new Codec<>(PendingMessages::write, PendingMessages::read, EMPTY);
-
-    private final ChunkTree<Entries> tree;
-    private Place<Entries> recent; // caches the last chunk found; races are harmless
-
-    private PendingMessages(ChunkTree<Entries> tree) {
-      this.tree = tree;
-    }
-
-    private PendingMessages with(ChunkTree<Entries> changed) {
-      if (changed.size == 0) {
-        return EMPTY;
-      }
-      return changed == tree ? this : new PendingMessages(changed);
-    }
-
-    private static PendingMessages neverDelivered(OffsetRanges messages) {
-      Builder pending = new Builder(messages.rangeCount());
-      for (int range = 0; range < messages.rangeCount(); range++) {
-        for (long offset = messages.start(range); offset < messages.end(range); offset++) {
-          pending.append(offset, 0, 0);
-        }
-      }
-      return pending.build();
-    }
-
-    /**
-     * These entries, overridden by {@code changes}. Unlike {@link #merge}, this never removes an
-     * entry.
-     */
-    private PendingMessages overriddenBy(PendingMessages changes) {
-      return with(tree.edited(new Merging(changes, OffsetRanges.EMPTY, true)));
-    }
-
-    private PendingMessages without(OffsetRanges finished) {
-      return with(tree.edited(new Merging(EMPTY, finished, true)));
-    }
-
-    public int size() {
-      return tree.size;
-    }
-
-    public boolean isEmpty() {
-      return tree.size == 0;
-    }
-
-    private Place<Entries> place(int index) {
-      Place<Entries> place = recent;
-      if (place == null || !place.has(index)) {
-        place = tree.place(Objects.checkIndex(index, tree.size));
-        recent = place;
-      }
-      return place;
-    }
-
-    public long offset(int index) {
-      Place<Entries> place = place(index);
-      return place.chunk().offsets[index - place.first()];
-    }
-
-    /** The message's due time in epoch milliseconds, or 0 if it is not deferred. */
-    public long dueMillis(int index) {
-      Place<Entries> place = place(index);
-      return place.chunk().dueMillis[index - place.first()];
-    }
-
-    /**
-     * The number of deliveries so far, 0..65535; 0 if the publisher deferred the message, the
-     * message matched no consumer, or the count is unknown.
-     */
-    public int attempts(int index) {
-      Place<Entries> place = place(index);
-      return place.chunk().attempts[index - place.first()];
-    }
-
-    /** The number of deliveries that count toward max-attempts, 0..65535. */
-    public int failures(int index) {
-      Place<Entries> place = place(index);
-      return place.chunk().failures[index - place.first()];
-    }
-
-    /** The index of an offset, or a negative number. */
-    public int indexOf(long offset) {
-      int index = tree.indexAt(offset);
-      return index < size() && offset(index) == offset ? index : -index - 1;
-    }
-
-    /**
-     * Applies changes and removes entries that are no longer needed: offsets below the floor,
-     * finished ones, and those that changed to default values.
-     */
-    public PendingMessages merge(PendingMessages changes, long floor, OffsetRanges finished) {
-      return with(tree.edited(new Merging(changes, finished, false)).within(floor, Long.MAX_VALUE));
-    }
-
-    /** The entries with offsets in {@code [from, to)}. */
-    public PendingMessages within(long from, long to) {
-      return with(tree.within(from, to));
-    }
-
-    @Override
-    public boolean equals(Object other) {
-      if (!(other instanceof PendingMessages pending) || pending.size() != size()) {
-        return false;
-      }
-      for (int i = 0; i < size(); i++) {
-        if (offset(i) != pending.offset(i)
-            || dueMillis(i) != pending.dueMillis(i)
-            || attempts(i) != pending.attempts(i)
-            || failures(i) != pending.failures(i)) {
-          return false;
-        }
-      }
-      return true;
-    }
-
-    @Override
-    public int hashCode() {
-      return isEmpty() ? 0 : Objects.hash(tree.size, tree.from, tree.to);
-    }
-
-    @Override
-    public String toString() {
-      StringBuilder text = new StringBuilder("{");
-      for (int i = 0; i < size(); i++) {
-        text.append(i == 0 ? "" : ", ").append(offset(i)).append(" x").append(attempts(i));
-        text.append(failures(i) == 0 ? "" : " failed " + failures(i));
-        text.append(dueMillis(i) == 0 ? "" : " due " + dueMillis(i));
-      }
-      return text.append('}').toString();
-    }
-
-    private static void write(PendingMessages pending, VarintWriter out) {
-      out.unsigned(pending.size());
-      long offset = 0;
-      long due = 0;
-      for (int i = 0; i < pending.size(); i++) {
-        boolean isDue = pending.dueMillis(i) != 0;
-        out.unsigned(pending.offset(i) - offset);
-        long counts = ((long) pending.failures(i) << Character.SIZE) | pending.attempts(i);
-        out.unsigned(counts * 2 + (isDue ? 1 : 0));
-        offset = pending.offset(i);
-        if (isDue) {
-          out.signed(pending.dueMillis(i) - due);
-          due = pending.dueMillis(i);
-        }
-      }
-    }
-
-    private static PendingMessages read(VarintReader in) {
-      int count = in.count(2);
-      Builder pending = new Builder(count);
-      long offset = 0;
-      long due = 0;
-      for (int i = 0; i < count; i++) {
-        offset += in.unsigned();
-        long attemptsAndFlag = in.unsigned();
-        boolean isDue = (attemptsAndFlag & 1) != 0;
-        due += isDue ? in.signed() : 0;
-        long counts = attemptsAndFlag >>> 1;
-        pending.append(
-            offset, isDue ? due : 0, (char) counts, Math.toIntExact(counts >>> Character.SIZE));
-      }
-      return pending.build();
-    }
-
-    /** Collects entries in ascending offset order. */
-    public static final class Builder {
-      private ChunkTree<Entries> full = Entries.NONE;
-      private long[] offsets; // these arrays contain the chunk being filled
-      private long[] dueMillis;
-      private char[] attempts;
-      private char[] failures;
-      private int size;
-
-      public Builder(int sizeExpected) {
-        int capacity = Math.min(sizeExpected, ChunkTree.CHUNK_MAX);
-        offsets = new long[capacity];
-        dueMillis = new long[capacity];
-        attempts = new char[capacity];
-        failures = new char[capacity];
-      }
-
-      /** Adds a message without failures. */
-      public void append(long offset, long due, int attemptCount) {
-        append(offset, due, attemptCount, 0);
-      }
-
-      /**
-       * Adds a message; {@code failureCount} is 0 to {@code attemptCount}, which is 0 to 65,535.
-       */
-      public void append(long offset, long due, int attemptCount, int failureCount) {
-        if (size > 0 && offset <= offsets[size - 1]) {
-          throw new IllegalArgumentException("offset " + offset + " is out of order");
-        }
-        if (attemptCount < 0 || attemptCount > Character.MAX_VALUE) {
-          throw new IllegalArgumentException("attempts must be in 0..65535, not " + attemptCount);
-        }
-        if (failureCount < 0 || failureCount > attemptCount) {
-          throw new IllegalArgumentException(
-              failureCount + " failures in " + attemptCount + " attempts");
-        }
-        if (size == ChunkTree.CHUNK_MAX) {
-          full = tree();
-          size = 0;
-        } else if (size == offsets.length) {
-          int capacity = Math.min(Math.max(8, 2 * size), ChunkTree.CHUNK_MAX);
-          offsets = Arrays.copyOf(offsets, capacity);
-          dueMillis = Arrays.copyOf(dueMillis, capacity);
-          attempts = Arrays.copyOf(attempts, capacity);
-          failures = Arrays.copyOf(failures, capacity);
-        }
-        offsets[size] = offset;
-        dueMillis[size] = due;
-        attempts[size] = (char) attemptCount;
-        failures[size] = (char) failureCount;
-        size++;
-      }
-
-      public PendingMessages build() {
-        return EMPTY.with(tree());
-      }
-
-      private ChunkTree<Entries> tree() {
-        if (size == 0) {
-          return full;
-        }
-        Entries last =
-            new Entries(
-                Arrays.copyOf(offsets, size),
-                Arrays.copyOf(dueMillis, size),
-                Arrays.copyOf(attempts, size),
-                Arrays.copyOf(failures, size));
-        return ChunkTree.join(full, last);
-      }
-    }
-
-    /** Overrides entries with {@code changes} and removes the finished ones. */
-    private record Merging(PendingMessages changes, OffsetRanges finished, boolean keepsDefaults)
-        implements ChunkTree.Edit<Entries> {
-      @Override
-      public boolean touches(ChunkTree<Entries> part, long low, long high) {
-        return (part.size > 0 && finished.overlaps(part.from, part.to))
-            || changes.tree.indexAt(low) < changes.tree.indexAt(high);
-      }
-
-      @Override
-      public ChunkTree<Entries> rewrite(Entries old, long low, long high) {
-        int changed = changes.tree.indexAt(low);
-        int changedEnd = changes.tree.indexAt(high);
-        Builder merged = new Builder(old.size + changedEnd - changed);
-        int range = 0; // advances through the finished ranges in step with the offsets
-        int own = 0;
-        while (own < old.size || changed < changedEnd) {
-          long oldOffset = own < old.size ? old.offsets[own] : Long.MAX_VALUE;
-          long changedOffset = changed < changedEnd ? changes.offset(changed) : Long.MAX_VALUE;
-          long offset = Math.min(oldOffset, changedOffset);
-          if (range < finished.rangeCount() && finished.end(range) <= offset) {
-            range = finished.rangeAt(offset);
-          }
-          if (range == finished.rangeCount() || finished.start(range) > offset) {
-            if (changedOffset == offset) {
-              appendChange(changed, merged);
-            } else {
-              old.appendTo(merged, own, own + 1);
-            }
-          }
-          own += oldOffset == offset ? 1 : 0;
-          changed += changedOffset == offset ? 1 : 0;
-        }
-        return merged.tree();
-      }
-
-      private void appendChange(int index, Builder merged) {
-        long due = changes.dueMillis(index);
-        int attempts = changes.attempts(index);
-        int failures = changes.failures(index);
-        if (keepsDefaults || due != 0 || attempts != DEFAULT_ATTEMPTS || failures != 0) {
-          merged.append(changes.offset(index), due, attempts, failures);
-        }
-      }
-    }
-
-    /** A chunk of entries, as parallel arrays. */
-    private static final class Entries extends ChunkTree.Chunk<Entries> {
-      static final Entries NONE = new Entries(new long[0], new long[0], new char[0], new char[0]);
-
-      final long[] offsets;
-      final long[] dueMillis;
-      final char[] attempts;
-      final char[] failures;
-
-      Entries(long[] offsets, long[] dueMillis, char[] attempts, char[] failures) {
-        super(
-            offsets.length,
-            offsets.length == 0 ? 0 : offsets[0],
-            offsets.length == 0 ? 0 : offsets[offsets.length - 1] + 1,
-            offsets.length);
-        this.offsets = offsets;
-        this.dueMillis = dueMillis;
-        this.attempts = attempts;
-        this.failures = failures;
-      }
-
-      void appendTo(Builder builder, int first, int end) {
-        for (int i = first; i < end; i++) {
-          builder.append(offsets[i], dueMillis[i], attempts[i], failures[i]);
-        }
-      }
-
-      @Override
-      Entries self() {
-        return this;
-      }
-
-      @Override
-      int countBelow(long offset) {
-        int found = Arrays.binarySearch(offsets, offset);
-        return found >= 0 ? found : -found - 1;
-      }
-
-      @Override
-      ChunkTree<Entries> slice(long low, long high) {
-        Builder part = new Builder(size);
-        appendTo(part, countBelow(low), countBelow(high));
-        return part.tree();
-      }
-
-      @Override
-      boolean continuesIn(Entries next) {
-        return false;
-      }
-
-      @Override
-      ChunkTree<Entries> followedBy(Entries next) {
-        Builder both = new Builder(size + next.size);
-        appendTo(both, 0, size);
-        next.appendTo(both, 0, next.size);
-        return both.tree();
-      }
     }
   }
 }

@@ -28,13 +28,12 @@ public record DeferredSpan(
     boolean isEstimate,
     OffsetRanges cancelled) {
 
-  /** A span of one message. */
   public static DeferredSpan of(long offset, long dueMillis) {
     return new DeferredSpan(
         offset, offset + 1, dueMillis, offset, dueMillis, 1, false, OffsetRanges.EMPTY);
   }
 
-  /** Whether a message belongs to the span; {@code due} is its due time in the log, or 0. */
+  /** Whether a message belongs to the span. {@code due} is 0 if the message is not deferred. */
   public boolean contains(long offset, long due) {
     return offset >= from && offset < to && !isBefore(offset, due) && !cancelled.contains(offset);
   }
@@ -58,14 +57,14 @@ public record DeferredSpan(
         cancelled.union(other.cancelled));
   }
 
-  /** Removes one message. The span must contain another message, unless its count is unknown. */
+  /** Removes one message, which must not be the only one unless the count is an estimate. */
   public DeferredSpan without(long offset) {
     OffsetRanges all = cancelled.union(OffsetRanges.of(offset, offset + 1));
     return new DeferredSpan(
         from, to, dueMillis, dueOffset, lastDueMillis, Math.max(1, count - 1), isEstimate, all);
   }
 
-  /** The part in {@code [start, end)}, which must overlap the span. */
+  /** Trims this span to the offsets in {@code [start, end)}. That range must overlap the span. */
   public DeferredSpan within(long start, long end) {
     long first = Math.max(from, start);
     long last = Math.min(to, end);
@@ -87,7 +86,6 @@ public record DeferredSpan(
             .toList();
   }
 
-  /** The number of messages in all spans. */
   public static long count(List<DeferredSpan> spans) {
     return spans.stream().mapToLong(DeferredSpan::count).sum();
   }
@@ -100,9 +98,8 @@ public record DeferredSpan(
   }
 
   /**
-   * An update to a cursor's deferred spans. It overwrites everything that the cursor knows about
-   * the offsets in {@code covered}. Because it is not a delta, no message is lost if an earlier
-   * update was lost or arrives late.
+   * An update to a cursor's summaries of deferred messages. It replaces the cursor's state for the
+   * offsets in {@code covered}, so it stays correct if an earlier update was lost or arrives late.
    *
    * @param covered the offsets to overwrite; those in neither {@code spans} nor {@code unfinished}
    *     are finished

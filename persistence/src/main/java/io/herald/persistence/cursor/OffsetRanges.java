@@ -30,7 +30,7 @@ public final class OffsetRanges {
       new Codec<>(OffsetRanges::write, OffsetRanges::read, EMPTY);
 
   private final ChunkTree<Ranges> tree;
-  private Place<Ranges> recent; // caches the last chunk found; races are harmless
+  private Place<Ranges> recent; // the last chunk looked up; a data race is harmless
 
   private OffsetRanges(ChunkTree<Ranges> tree) {
     this.tree = tree;
@@ -55,7 +55,6 @@ public final class OffsetRanges {
     return builder.build();
   }
 
-  /** The ranges that contain exactly these offsets, which must be in ascending order. */
   public static OffsetRanges copyOf(SortedSet<Long> offsets) {
     Builder builder = new Builder(0);
     offsets.forEach(offset -> builder.append(offset, offset + 1));
@@ -116,7 +115,6 @@ public final class OffsetRanges {
     return other.isEmpty() ? this : with(tree.edited(new Adding(other)));
   }
 
-  /** The offsets that are not in {@code other}. */
   public OffsetRanges without(OffsetRanges other) {
     return isEmpty() || other.isEmpty() ? this : with(tree.edited(new Removing(other)));
   }
@@ -192,10 +190,7 @@ public final class OffsetRanges {
     return ranges.build();
   }
 
-  /**
-   * Collects ranges in ascending order of start. Merges overlapping and adjacent ranges and ignores
-   * empty ones.
-   */
+  /** Collects ranges in ascending order of start, and merges those that overlap or touch. */
   public static final class Builder {
     private ChunkTree<Ranges> full = Ranges.NONE;
     private long[] bounds; // start and end pairs of the chunk being filled
@@ -294,10 +289,7 @@ public final class OffsetRanges {
   private static final class Ranges extends ChunkTree.Chunk<Ranges> {
     static final Ranges NONE = new Ranges(0, 0, 0, new int[0], null);
 
-    /**
-     * Chunks with at most this many ranges store absolute offsets, because converting them to
-     * 32-bit relative offsets would save too little memory.
-     */
+    /** Chunks with up to this many ranges keep 64-bit offsets; 32-bit ones would save little. */
     private static final int SMALL = 32;
 
     private final int[] relative; // offsets from the chunk's start; null if absolute is used

@@ -7,23 +7,21 @@ package io.herald.persistence.cursor;
  * @param foldedCount the number of offsets below {@code foldedTo}
  * @param foldedTo offsets below it are only counted
  * @param recent the offsets at or above {@code foldedTo}
- * @param openCount the number of offsets just below {@code foldedTo} that may still be added; an
- *     offset added twice there is counted twice
+ * @param openCount the length of the range just below {@code foldedTo} in which offsets may still
+ *     be added. Duplicates in that range are not detected, and are counted twice
  */
 public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, long openCount) {
-  /** Maximum number of stored ranges; beyond that, the older half is only counted. */
+  /** The most offset ranges to store. Beyond that, the older half is replaced by a count. */
   public static final int RANGES_MAX = 1024;
 
   /**
-   * Maximum number of stored ranges while an old message is unfinished. Ranges above that message
-   * are retained beyond {@link #RANGES_MAX}, because offsets may still be added between them, and
-   * duplicates can be detected only in stored ranges.
+   * Replaces RANGES_MAX while an old message is unfinished. Offsets between the old ranges may then
+   * still be added, and the ranges are needed to detect duplicates.
    */
   static final int OPEN_RANGES_MAX = 8192;
 
   public static final OffsetTally EMPTY = new OffsetTally(0, 0, OffsetRanges.EMPTY);
 
-  /** A set to which no offset below {@code foldedTo} will be added. */
   public OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent) {
     this(foldedCount, foldedTo, recent, 0);
   }
@@ -36,9 +34,7 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
     return foldedCount == 0 && recent.isEmpty();
   }
 
-  /**
-   * Whether the set contains an offset. Always false for old offsets that were reduced to a count.
-   */
+  /** Whether the set contains an offset. False for old offsets, of which only a count is kept. */
   public boolean contains(long offset) {
     return recent.contains(offset);
   }
@@ -70,9 +66,8 @@ public record OffsetTally(long foldedCount, long foldedTo, OffsetRanges recent, 
   }
 
   /**
-   * Removes all offsets at or above {@code offset}. If {@code offset} lies among the old offsets
-   * that were reduced to a count, the result is empty, because it is unknown how many of them are
-   * lower.
+   * Removes all offsets at or above {@code offset}. Returns an empty set if {@code offset} is below
+   * {@code foldedTo}, because only a count is stored for that range, and a count cannot be split.
    */
   public OffsetTally below(long offset) {
     return offset < foldedTo

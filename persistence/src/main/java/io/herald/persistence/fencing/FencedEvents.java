@@ -40,7 +40,7 @@ import java.util.function.LongSupplier;
  * @param <S> type of the state; immutable
  */
 public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
-  /** Minimum number of events in a writer's first write, including the no-op padding. */
+  /** A new writer pads its first write with no-op events to at least this many events. */
   static final int FIRST_WRITE = 8;
 
   private static final long UNSHARED = 0;
@@ -55,27 +55,21 @@ public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
   private long lastSequenceNr = -1;
   private S beforeLast;
 
-  /** An event that is replayed, with its writer. */
   private record Replayed(WriterStamp writer, Object event) {}
 
-  /** Creates an instance for one actor; {@code apply} computes the state after an event. */
   public FencedEvents(BiFunction<S, E, S> apply) {
     this.apply = apply;
   }
 
   /**
-   * Stamps all further events with the leader epoch of {@code leaderEpoch}. If this is never
-   * called, or if the store itself fences former leaders, events get no epoch stamp and no no-op
-   * padding.
+   * Stamps all further events with this leader epoch. Events get no stamp if this is never called,
+   * or if the store itself rejects the writes of former leaders.
    */
-  public void ownedBy(LeaderEpoch leaderEpoch) {
+  public void stampWith(LeaderEpoch leaderEpoch) {
     epoch = leaderEpoch.isFencedByStore() ? UNSHARED : leaderEpoch.epoch();
   }
 
-  /**
-   * The events to write: the given ones, followed by no-op padding if this is the writer's first
-   * write.
-   */
+  /** Returns the given events, followed by no-op padding if this is the writer's first write. */
   public List<Object> toWrite(List<? extends E> events) {
     List<Object> all = new ArrayList<>(events);
     if (epoch != UNSHARED && !hasWritten && !events.isEmpty()) {
@@ -106,12 +100,12 @@ public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
   }
 
   private S replay(S state, Replayed replayed, long sequenceNr) {
-    boolean hadOneOwner = replayed.writer().equals(WriterStamp.NONE); // no other node could write
-    if (!hadOneOwner && replayed.writer().compareTo(newest) < 0) {
+    boolean isUnstamped = replayed.writer().equals(WriterStamp.NONE);
+    if (!isUnstamped && replayed.writer().compareTo(newest) < 0) {
       return state; // a late event of a former writer
     }
     S before = sequenceNr == lastSequenceNr ? beforeLast : state;
-    newest = hadOneOwner ? newest : replayed.writer();
+    newest = isUnstamped ? newest : replayed.writer();
     lastSequenceNr = sequenceNr;
     beforeLast = before;
     return apply(before, replayed.event(), () -> sequenceNr);
@@ -141,11 +135,7 @@ public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
     return EventSeq.single(new Replayed(WriterStamp.parse(manifest), event));
   }
 
-  /**
-   * An event that changes nothing. It pads a new writer's first write, so that late events of a
-   * former writer do not have the same sequence numbers as the events that follow ({@link
-   * FencedEvents}).
-   */
+  /** Pads a new writer's first write; {@link FencedEvents} explains why. */
   public enum NoOpEvent {
     INSTANCE
   }
@@ -154,21 +144,16 @@ public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
    * Identifies the writer of an event; later writers compare as greater. If the leader of a
    * persistence ID can change, each event is stored with this stamp, as {@code epoch.life}. Events
    * without a stamp were written while only one node could write to the store. They may precede or
-   * follow stamped events, and replay never skips them as late writes of a former leader.
+   * follow stamped events, and replay never skips them.
    *
    * @param epoch the leader's epoch; 0 if unstamped
-   * @param life increases with each recovery, even if the persistence ID was deleted and reused: a
-   *     channel may be re-created at the same start offset
+   * @param life a counter that increases each time the actor recovers. It does not reset when a
+   *     persistence ID is deleted and reused, which happens if a channel is re-created
    */
   public record WriterStamp(long epoch, long life) implements Comparable<WriterStamp> {
-    /** Represents unstamped events. */
     public static final WriterStamp NONE = new WriterStamp(0, 0);
 
-    /**
-     * Parses the output of {@link #toString}.
-     *
-     * @throws IllegalArgumentException if the text is not a stamp
-     */
+    /** Parses the output of {@link #toString}, or throws an IllegalArgumentException. */
     public static WriterStamp parse(String text) {
       if (text.isEmpty()) {
         return NONE;

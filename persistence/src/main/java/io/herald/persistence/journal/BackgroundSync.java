@@ -52,10 +52,7 @@ final class BackgroundSync {
                 });
   }
 
-  /**
-   * Starts a round of fsyncs. All rounds run on one thread, so a round completes only after all
-   * earlier rounds.
-   */
+  /** Starts to fsync the written files. One thread runs all rounds, so they complete in order. */
   private CompletableFuture<Void> round() {
     try {
       return CompletableFuture.runAsync(this::syncWritten, thread);
@@ -66,10 +63,7 @@ final class BackgroundSync {
     }
   }
 
-  /**
-   * Schedules a file for the next background fsync. Called on the writing thread after each append;
-   * cheap if the file is already scheduled.
-   */
+  /** Schedules a file for the next background fsync. Cheap enough to call after each append. */
   void written(EventLog log, LogFile file) {
     if (!written.containsKey(file)) {
       written.put(file, log);
@@ -89,8 +83,7 @@ final class BackgroundSync {
   }
 
   private void sync(LogFile file, EventLog log) {
-    // Unmark the file before the fsync. A write during the fsync then marks it again, so the
-    // next round syncs that write.
+    // Remove the file from the map first, so that a write during the fsync adds it again.
     written.remove(file);
     try {
       log.sync(file);

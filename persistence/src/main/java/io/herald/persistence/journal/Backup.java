@@ -30,8 +30,7 @@ public final class Backup extends InputStream {
   static final long MAGIC = 0x48455241_4C44424BL;
 
   /**
-   * Written in place of the total size or of a chunk if the backup fails. The remaining bytes are
-   * the error message.
+   * A marker for a failed backup, written in place of the next size field. The error text follows.
    */
   static final long FAILED = -1;
 
@@ -51,9 +50,8 @@ public final class Backup extends InputStream {
    */
   public enum Step {
     /**
-     * The channel cursors. They are captured before the messages, so that a message that the backup
-     * records as finished by a move to another topic, such as a dead-letter topic, is also in the
-     * backup of that topic.
+     * The channel cursors. They are copied before the messages. Otherwise a message that is being
+     * dead-lettered could be finished in the cursor, yet missing from the dead-letter topic.
      */
     PROGRESS,
     MESSAGES,
@@ -69,10 +67,9 @@ public final class Backup extends InputStream {
     /** Adds the files that belong to this step to the backup, in their current state. */
     void checkpoint(Step step) throws IOException;
 
-    /** The total size of the added files. */
     long bytes();
 
-    /** The next page; empty at the end. */
+    /** The next piece of this part's data; empty at the end. */
     ByteBuffer page() throws IOException;
 
     /** Releases the part's files. Idempotent. */
@@ -80,12 +77,12 @@ public final class Backup extends InputStream {
     void close() throws IOException;
   }
 
-  /** Creates a lazy backup: the checkpoints are taken on the first read. */
+  /** Creates a backup that captures the store's files only when it is first read. */
   public Backup(List<Part> parts) {
     this(() -> checkpoint(parts));
   }
 
-  /** Creates a lazy backup of the parts that {@code source} returns from {@link #checkpoint}. */
+  /** Creates a backup whose first read calls {@code source}, which must run {@link #checkpoint}. */
   public Backup(Blocking<List<Part>> source) {
     this.source = source;
     this.page = ByteBuffer.allocate(Long.BYTES + Integer.BYTES);
@@ -118,7 +115,7 @@ public final class Backup extends InputStream {
     return count;
   }
 
-  /** Takes all checkpoints and returns the parts. On failure, closes all parts. */
+  /** Captures the current files of all parts, and returns the parts. Closes them on failure. */
   public static List<Part> checkpoint(List<Part> parts) throws IOException {
     try {
       for (Step step : Step.values()) {

@@ -7,25 +7,18 @@ import java.util.concurrent.TimeUnit;
  * Each transfer calls {@link #charge} and then pauses for the returned time. Thread-safe.
  */
 public final class ByteThrottle {
-  /**
-   * The burst allowance. Time that passes between two calls of {@link #charge} is subtracted from
-   * the next pause, up to this limit.
-   */
+  /** The most idle time that is credited to a later burst. */
   private static final long BURST_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
   private final double nanosPerByte;
-  private long paidNanos; // when the bytes so far would be sent at the rate limit
+  private long paidNanos; // when the bytes charged so far finish sending at the maximum rate
 
-  /** Creates a throttle; the rate must be positive. */
   public ByteThrottle(long bytesPerSecond, long nowNanos) {
     this.nanosPerByte = 1e9 / bytesPerSecond;
     this.paidNanos = nowNanos - BURST_NANOS;
   }
 
-  /**
-   * Records transferred bytes and returns how long to pause, in nanoseconds; 0 if there are no
-   * bytes.
-   */
+  /** Records transferred bytes and returns the nanoseconds to pause; 0 if {@code bytes} is 0. */
   public synchronized long charge(long bytes, long nowNanos) {
     long debt =
         Math.max(-BURST_NANOS, paidNanos - nowNanos) + (long) Math.ceil(bytes * nanosPerByte);

@@ -42,13 +42,12 @@ public final class Checkpoint implements AutoCloseable {
   private static final String PREFIX = "backup-";
 
   /**
-   * Maximum number of concurrent checkpoints, each of which buffers a page in memory. A backup of
-   * the replicated store uses one checkpoint per Raft group, so this allows four backups of twelve
-   * replicas.
+   * The most checkpoints at a time, each of which buffers 1 MiB. A backup takes one per Raft group,
+   * so this allows four concurrent backups on a node with twelve groups.
    */
   static final int RUNNING_MAX = 48;
 
-  /** Large enough for a chunk with the longest possible name. */
+  /** The free space that a page needs for another chunk, even with the longest file name. */
   private static final int PIECE_BYTES_MIN = 1 << 10;
 
   private final EmbeddedStore store;
@@ -56,7 +55,7 @@ public final class Checkpoint implements AutoCloseable {
   private final Map<String, List<Part>> byId = new LinkedHashMap<>();
   private final Queue<Part> unread = new ArrayDeque<>();
   private long linkCount;
-  private Storage.File reading; // the head of unread; null until that file is opened
+  private Storage.File reading; // the first file in unread; null until it is opened
   private long position;
 
   /** The first {@code bytes} of a store file, which the backup reads through a hard link. */
@@ -89,7 +88,7 @@ public final class Checkpoint implements AutoCloseable {
         log.withDeletionLock(
             () -> {
               addSnapshots(persistenceId, parts);
-              EventLog.View view = log.view(); // after snapshots, so none is ahead of the log
+              EventLog.View view = log.view(); // read last, so that no snapshot is newer
               log.writeBack();
               for (LogFile file : view.files()) {
                 boolean isGrowing = view.isLast(file) && !file.isCompressed();
@@ -193,7 +192,7 @@ public final class Checkpoint implements AutoCloseable {
       if (position == part.bytes()) {
         unread.remove();
         closeFile();
-        Files.deleteIfExists(part.link()); // endAll may have deleted it already
+        Files.deleteIfExists(part.link()); // already gone if the backup was aborted
       }
     }
     return page.flip();
@@ -201,7 +200,7 @@ public final class Checkpoint implements AutoCloseable {
 
   private void read(Part part, ByteBuffer target) throws IOException {
     if (reading == null) {
-      part.beforeCopy().run(); // deferred until now, because add() may be repeated
+      part.beforeCopy().run(); // fsyncs the file once; add() may run several times
       if (!FileStatus.exists(part.link())) {
         throw new IOException("the disk is too full to retain deleted messages for a backup");
       }

@@ -55,16 +55,15 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
   }
 
   /**
-   * Removes and returns the highest sequence number that the shutdown marker recorded for a log; 0
-   * if unknown. Only the log's first recovery uses the number, because later writes make it
-   * outdated.
+   * Removes and returns the highest sequence number that a log had at shutdown; 0 if unknown. Only
+   * the log's first recovery may use it, because later writes make it outdated.
    */
   long take(String persistenceId) {
     Long known = highest.remove(persistenceId);
     return known == null ? 0 : known;
   }
 
-  /** Records that a log has lost events if its first recovery ends below this sequence number. */
+  /** Sets the last sequence number that a log should have. A shorter log has lost events. */
   void expect(String persistenceId, long sequenceNr) {
     highest.merge(persistenceId, sequenceNr, Math::max);
   }
@@ -74,7 +73,6 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
     return new HashMap<>(highest);
   }
 
-  /** Writes the marker when the store closes. */
   void write(Storage storage, Path file) throws IOException {
     StringBuilder lines = new StringBuilder();
     highest.forEach(

@@ -40,10 +40,7 @@ final class CommitLog {
   private static final int CHECKED_BYTES = 24;
   private static final long RETRY_NANOS = 1_000_000_000;
 
-  /**
-   * {@link #offer} accepts batches up to this size. Larger batches bypass the commit log, because
-   * writing them directly to their log file is just as cheap.
-   */
+  /** Larger batches bypass the commit log, because writing to their log file is just as cheap. */
   private static final int OFFERED_BYTES_MAX = 4096;
 
   private final Storage storage;
@@ -170,9 +167,7 @@ final class CommitLog {
     }
   }
 
-  /**
-   * After a failed write, deletes the active file as soon as its batches are in their log files.
-   */
+  /** Stops using the commit file after a failed write, and deletes it once it has been flushed. */
   private void replaceActive() {
     CommitFile damaged = active;
     active = null;
@@ -189,7 +184,6 @@ final class CommitLog {
             flusher);
   }
 
-  /** Makes everything appended durable. */
   void force() throws IOException {
     try {
       active.force();
@@ -210,7 +204,7 @@ final class CommitLog {
   private void roll() throws IOException {
     if (flushFails) {
       throw new IOException(
-          "the commit log is full because its batches cannot be written to their log" + " files");
+          "the commit log is full because its batches cannot be written to their log files");
     }
     CommitFile full = active;
     CommitFile flushed = NodeRuntime.current().await(flushing);
@@ -239,10 +233,7 @@ final class CommitLog {
     }
   }
 
-  /**
-   * Makes all batches of a commit file durable in their log files. The commit file can be reused
-   * afterward.
-   */
+  /** Makes the batches of a commit file durable in their log files, so that it can be reused. */
   private CommitFile flush(CommitFile full) throws IOException {
     var failures = new AtomicInteger();
     List<Runnable> tasks =
@@ -296,7 +287,7 @@ final class CommitLog {
     }
     CommitFile damaged = active;
     if (damaged != null) {
-      Files.deleteIfExists(flush(damaged).path); // before close(), so a retry finds the file open
+      Files.deleteIfExists(flush(damaged).path); // if this fails, the file stays open for a retry
       active = null;
       damaged.file.close();
     }
@@ -304,19 +295,12 @@ final class CommitLog {
     broken = false;
   }
 
-  /**
-   * Stops retrying failed flushes. This is the first step of a shutdown, because a commit may be
-   * waiting for a flush that keeps failing.
-   */
+  /** Stops retrying failed flushes. Call this first at shutdown, or a commit may stay blocked. */
   void stopRetrying() {
     closing = true;
   }
 
-  /**
-   * Empties and removes the files, after {@link #stopRetrying}.
-   *
-   * @return false if a batch could not be written to its log file; then the files are kept
-   */
+  /** Flushes and deletes the commit files. If a flush fails, keeps them and returns false. */
   boolean close() {
     boolean done = true;
     offering.lock();
@@ -380,7 +364,6 @@ final class CommitLog {
       this.file = file;
     }
 
-    /** Creates the file and fsyncs its directory entry. */
     static CommitFile create(Storage storage, Path path) throws IOException {
       return create(storage, path, storage.createNew(path));
     }
@@ -402,10 +385,7 @@ final class CommitLog {
       return new CommitFile(path, file);
     }
 
-    /**
-     * Appends a group of batches. The first append after creating or clearing the file also writes
-     * the file header.
-     */
+    /** Appends a group of batches, preceded by the file header if the file is empty. */
     void append(Group group, long bytesMax) throws IOException {
       long bytes = HEADER_BYTES + group.bytes();
       allocate(end + bytes, bytesMax);
@@ -544,7 +524,6 @@ final class CommitLog {
       return bytes;
     }
 
-    /** The group's size in the file, including its header and checksum. */
     long bytes() {
       return HEADER_BYTES + bodyBytes() + CHECKSUM_BYTES;
     }
@@ -597,7 +576,6 @@ final class CommitLog {
       return header.getLong(16);
     }
 
-    /** The number of the first group, or 0 if the file has no groups. */
     long firstGroup() {
       return firstGroup;
     }
@@ -616,9 +594,8 @@ final class CommitLog {
     }
 
     /**
-     * Whether the commit file has more groups of batches after the position where {@link #next}
-     * returned null. If so, reading stopped at corrupt data and not at the end. Always false for a
-     * file that was cleared for reuse, because its remaining groups are obsolete.
+     * Whether newer groups exist beyond the position where {@link #next} returned null. If so,
+     * reading stopped at corrupt data. False for a file that was cleared for reuse.
      */
     boolean hasUnreachableGroups() throws IOException {
       var header = ByteBuffer.allocate(HEADER_BYTES);

@@ -33,7 +33,7 @@ final class CommitReplay {
   private final int openFilesMax;
   private final Map<Path, Storage.File> targets = new HashMap<>();
   private final Set<Path> skipped = new HashSet<>();
-  private final Set<Path> damaged = new HashSet<>(); // commit files with unreadable groups
+  private final Set<Path> damaged = new HashSet<>(); // commit files with corrupt data
   private Path only; // the only log file to restore; null to restore all
   private long end = Long.MAX_VALUE;
   private long batches;
@@ -63,10 +63,7 @@ final class CommitReplay {
     }
   }
 
-  /**
-   * Keeps a damaged commit file under a new name, because replaying it again could overwrite newer
-   * events.
-   */
+  /** Renames a damaged commit file, because replaying it again could overwrite newer events. */
   private static void keep(Path path) throws IOException {
     String name = path.getFileName() + "." + NodeClock.millis() + ".damaged";
     Path kept = Files.move(path, path.resolveSibling(name));

@@ -20,14 +20,12 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * readers and completes their futures.
  */
 interface CommitStage extends AutoCloseable {
-  /** Submits a batch. Its future completes when the batch is committed or has failed. */
   void submit(Commit commit);
 
   /** Commits everything submitted so far, then stops. */
   @Override
   void close();
 
-  /** Lets a thread finish its tasks, and stops it. */
   static void stop(ExecutorService thread) {
     var finished = new CompletableFuture<Void>();
     thread.execute(
@@ -38,11 +36,7 @@ interface CommitStage extends AutoCloseable {
     NodeRuntime.current().await(finished);
   }
 
-  /**
-   * A batch that is waiting to be committed.
-   *
-   * @param confirmed completes when the batch is sufficiently durable and visible to readers
-   */
+  /** A batch to commit. {@code confirmed} completes once it is durable and visible to readers. */
   record Commit(EventLog log, LogRecord.Batch batch, CompletableFuture<Done> confirmed) {
     Commit(EventLog log, LogRecord.Batch batch) {
       this(log, batch, new CompletableFuture<>());
@@ -97,7 +91,7 @@ interface CommitStage extends AutoCloseable {
         commit.confirmed().complete(Done.getInstance());
       } catch (IOException e) {
         monitor.failed("write to " + log.directory(), e);
-        log.noteDamage(e); // before the next batch is appended to this log
+        log.noteDamage(e); // now, so that the next batch finds the log marked as damaged
         commit.fail(e);
       } catch (Throwable e) { // including OutOfMemoryError, because a caller is waiting
         commit.fail(e);
@@ -251,9 +245,7 @@ interface CommitStage extends AutoCloseable {
       fsync.close();
     }
 
-    /**
-     * The batches of a group commit that are made durable together, in one log or the commit log.
-     */
+    /** The batches that one fsync makes durable, either of one log file or of the commit log. */
     private final class Part {
       private final List<Commit> commits = new ArrayList<>();
       private final List<EventLog.Mark> marks = new ArrayList<>(); // log end after each commit

@@ -47,7 +47,7 @@ final class CompressedFile implements Storage.File {
       return Optional.of(new CompressedFile(stored, first, false));
     }
     if (LogFile.incarnationOf(stored).isPresent()) {
-      return Optional.empty(); // uncompressed file; its tail could mimic a summary
+      return Optional.empty(); // the file is uncompressed, so do not parse its end as a summary
     }
     long bytes = stored.bytes();
     Summary last = bytes < Summary.BYTES ? null : Summary.read(stored, bytes - Summary.BYTES);
@@ -56,10 +56,7 @@ final class CompressedFile implements Storage.File {
         : Optional.of(new CompressedFile(stored, last, true));
   }
 
-  /**
-   * A view of a log file's original bytes, whether the file is compressed or not. Closes the file
-   * on failure.
-   */
+  /** Wraps a log file so that reads decompress it if necessary. Closes the file on failure. */
   static Storage.File original(Storage.File stored) throws IOException {
     try {
       Optional<CompressedFile> compressed = open(stored);
@@ -74,10 +71,7 @@ final class CompressedFile implements Storage.File {
     return summary;
   }
 
-  /**
-   * Whether damage has been found in the file's metadata (the summary or the frame index). The
-   * metadata is stored twice, so damage to one copy loses no events.
-   */
+  /** Whether one of the two copies of the file's metadata was found damaged. No events are lost. */
   boolean hasDamagedCopy() {
     return hasDamagedCopy;
   }
@@ -109,11 +103,7 @@ final class CompressedFile implements Storage.File {
     return !hasDamagedCopy && stored.bytes() == summary.storedBytes();
   }
 
-  /**
-   * The position from which to scan for a sequence number: the start of an atomic write at or
-   * before that number, usually in the same compressed frame. Falls back to the file's first
-   * record.
-   */
+  /** The last indexed record at or before a sequence number; otherwise the file's first record. */
   LogFile.SparseIndex.Entry floor(long sequenceNr) throws IOException {
     List<Frame> frames = frames();
     int found = floor(frames, Frame::sequenceNr, sequenceNr);
@@ -123,10 +113,7 @@ final class CompressedFile implements Storage.File {
             frames.get(found).recordPosition(), frames.get(found).sequenceNr());
   }
 
-  /**
-   * The position of the first atomic write in the index that starts after {@code position}. A
-   * reader resumes there after corrupt data.
-   */
+  /** The position of the next indexed record, where a reader can resume after corrupt data. */
   OptionalLong writeAfter(long position) throws IOException {
     return frames().stream()
         .mapToLong(Frame::recordPosition)
@@ -304,14 +291,14 @@ final class CompressedFile implements Storage.File {
   }
 
   /**
-   * The header of a frame: these components in order, followed by their CRC32C.
+   * The header of a frame. On disk, its fields are stored in this order, followed by their CRC32C.
    *
    * @param at the position of this header in the compressed file
-   * @param storedBytes the size of the zstd frame that follows it
-   * @param position where the frame's content starts in the original
+   * @param storedBytes the size of the zstd frame that follows the header
+   * @param position where the frame's content starts in the uncompressed file
    * @param bytes the size of that content
-   * @param recordPosition where the frame's first atomic write starts in the original; if none
-   *     starts in this frame, the one that it continues
+   * @param recordPosition the uncompressed position of the first atomic write that starts in this
+   *     frame or, if none does, of the write that extends into this frame
    * @param sequenceNr the first sequence number of that write
    * @param storedChecksum CRC32C of the zstd frame
    */
@@ -336,7 +323,7 @@ final class CompressedFile implements Storage.File {
       target.putInt(checksum(target, start, BYTES));
     }
 
-    /** Returns null if there is no intact header at the index. */
+    /** Decodes the frame header at {@code start}; null if it is damaged. */
     private static Frame decode(ByteBuffer source, int start) {
       var frame =
           new Frame(
@@ -355,9 +342,7 @@ final class CompressedFile implements Storage.File {
     }
   }
 
-  /**
-   * Computes the checksum of a structure, excluding its last four bytes, which store the checksum.
-   */
+  /** The checksum of {@code bytes} bytes, except the last four, in which it is stored. */
   private static int checksum(ByteBuffer source, int start, int bytes) {
     return LogRecord.crc32c(source.slice(start, bytes - Integer.BYTES));
   }

@@ -8,10 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
 
-/**
- * Writes a {@link CompressedFile}. Its buffers take about half a megabyte, regardless of the size
- * of the records. Blocking.
- */
+/** Writes a {@link CompressedFile}, with about half a megabyte of buffers. Blocking. */
 final class CompressedFileWriter {
   /** A frame ends at the first record boundary after this size, or when it is full. */
   private static final int FRAME_BYTES_MIN = 128 * 1024;
@@ -33,7 +30,7 @@ final class CompressedFileWriter {
   private LogRecord.Header record; // the most recently started record; null before the first
   private int bodyLeft;
   private LogFile.SparseIndex.Entry lastWrite;
-  private LogFile.SparseIndex.Entry firstWrite; // this frame's first write, or null
+  private LogFile.SparseIndex.Entry firstWrite; // first atomic write in this frame, or null
 
   /** Thrown if the original has a damaged record or ends inside an atomic write. */
   static final class DamagedException extends IOException {
@@ -117,11 +114,7 @@ final class CompressedFileWriter {
     };
   }
 
-  /**
-   * Reads a compressed file back and compares it with its original.
-   *
-   * @throws IOException if they differ
-   */
+  /** Reads a compressed file back, and fails if it differs from its original. */
   static void verify(Storage.File original, long bytes, Storage.File stored) throws IOException {
     CompressedFile copy = CompressedFile.open(stored).orElse(null);
     boolean isSame = copy != null && copy.bytes() == bytes;
@@ -173,7 +166,7 @@ final class CompressedFileWriter {
     return frame;
   }
 
-  /** The summary of the file. Call this after the last frame has been produced. */
+  /** Summarizes the file after its last frame. Fails if the original ends inside a write. */
   private Summary summary(long firstSequenceNr) throws DamagedException {
     if (record == null || bodyLeft > 0 || record.remaining() > 0) {
       throw new DamagedException(position);

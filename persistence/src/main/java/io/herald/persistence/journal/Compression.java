@@ -59,10 +59,7 @@ public interface Compression {
     return isPending();
   }
 
-  /**
-   * Makes the segments that have been sealed so far eligible for compression now, without the usual
-   * delay.
-   */
+  /** Compresses the segments that are already sealed without waiting for the usual delay. */
   void hurry();
 
   Counters counters();

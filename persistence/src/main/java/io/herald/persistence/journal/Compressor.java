@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 public final class Compressor implements Compression {
   private static final Logger LOG = LoggerFactory.getLogger(Compressor.class);
 
-  /** After a failure, the thread backs off for this multiple of the failed attempt's duration. */
+  /** After a failure, compression pauses for this multiple of the failed attempt's duration. */
   private static final int REST_FACTOR = 10;
 
   private static final long REST_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
@@ -49,38 +49,23 @@ public final class Compressor implements Compression {
   private static final long YIELD_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
   private static final int FREE_BYTES_PER_WAITING_BYTE = 10;
 
-  /**
-   * Maximum number of logs to compress concurrently. It matches the default number of event loops,
-   * because every loop produces data to compress.
-   */
+  /** How many logs are compressed in parallel; the same as the default number of event loops. */
   private static final int PARALLELISM =
       Math.max(1, Math.min(8, Runtime.getRuntime().availableProcessors() / 2));
 
-  /**
-   * Decides which logs to compress. Unless noted otherwise, its methods are called on a single
-   * thread and may block.
-   */
+  /** Decides which logs to compress. Its methods may block, and run on one thread unless noted. */
   public interface Policy {
-    /**
-     * Whether this policy reads this log's events to learn which logs are sealed. Called for each
-     * write, on any thread.
-     */
+    /** Whether the given log lists sealed logs. Called on any thread, for each write. */
     boolean reads(String persistenceId);
 
     /**
-     * Determines which logs are sealed. Called at startup and after each write for the logs that
-     * this policy {@link #reads}. Also called for any log that gets a new file, is purged, or is
-     * written after it was sealed.
-     *
-     * @return the persistence IDs of the logs that this log shows to be sealed, including its own
-     *     if it is sealed
+     * Returns the IDs of the sealed logs that the given log lists, plus its own ID if it is sealed.
+     * If {@link #reads} is true for a log, this is called at startup and after each write. It is
+     * also called when any log gets a new file, is purged, or is written to after it was sealed.
      */
     List<String> changed(String persistenceId) throws IOException;
 
-    /**
-     * Whether a sealed log may be compressed. May be called concurrently, but never concurrently
-     * with {@link #changed}.
-     */
+    /** Whether to compress a sealed log. Calls may overlap each other, but not {@link #changed}. */
     boolean isEnabled(String persistenceId);
   }
 
@@ -168,10 +153,7 @@ public final class Compressor implements Compression {
     }
   }
 
-  /**
-   * Upgrades the data directory's format. Must be called before a compressed file from another node
-   * is added to a log.
-   */
+  /** Marks the data directory as containing compressed files. Call it before adding such a file. */
   void raiseFormat() throws IOException {
     files.raiseFormat();
   }
@@ -191,7 +173,7 @@ public final class Compressor implements Compression {
   @Override
   public synchronized void hurry() {
     store.endScanDelay();
-    // Logs queued up to this time skip the compression delay. It lies in the future to include
+    // Logs queued before hurriedNanos skip the compression delay. Set it in the future, to include
     // logs that are already sealed but not yet queued.
     hurriedNanos = NodeClock.monotonicNanos() + delayNanos;
     wake();
@@ -239,7 +221,6 @@ public final class Compressor implements Compression {
     }
   }
 
-  /** See {@link WriteBurst#remainingNanos}. */
   long burstNanos() {
     return burst.remainingNanos();
   }
@@ -259,7 +240,7 @@ public final class Compressor implements Compression {
   /** The next task; null if none is due, in which case a timer is set for the next one. */
   private synchronized Runnable next(long burstNanos, long freeBytes) {
     isWorking = false;
-    notifyAll(); // for awaitBacklog
+    notifyAll(); // wakes threads in awaitBacklog
     timer.cancel(false);
     long untilScan = needsScan ? store.scanDelayNanos() : Long.MAX_VALUE;
     if (isClosed) {
@@ -292,10 +273,7 @@ public final class Compressor implements Compression {
     return () -> compressAll(due);
   }
 
-  /**
-   * Compresses logs in parallel. Each needs a temporary file, so only the first is compressed if
-   * disk space is low.
-   */
+  /** Compresses the logs in parallel. If disk space is low, compresses only the first log. */
   private void compressAll(List<Job> jobs) {
     boolean fit = DiskSpace.of(store).freeBytes() > 2 * jobs.stream().mapToLong(Job::bytes).sum();
     workers.runAll(
@@ -313,10 +291,7 @@ public final class Compressor implements Compression {
     return Math.max(job.queuedNanos() - hurriedNanos <= 0 ? 0 : delay, restEndNanos - now);
   }
 
-  /**
-   * How long to postpone a log's compression in favor of publishers before checking again; 0 to not
-   * postpone it.
-   */
+  /** How long to postpone a log's compression during a burst of publishes; 0 to start now. */
   static long yieldNanos(long waitedNanos, long burstNanos, long pendingBytes, long freeBytes) {
     boolean hasRoom = pendingBytes < freeBytes / FREE_BYTES_PER_WAITING_BYTE;
     return hasRoom ? Math.max(0, Math.min(burstNanos, YIELD_NANOS_MAX - waitedNanos)) : 0;
@@ -341,7 +316,7 @@ public final class Compressor implements Compression {
 
   /** Records the size of a sealed log and returns the number of bytes to compress. */
   private long measure(String id) throws IOException {
-    sealedSizes.putIfAbsent(id, Optional.empty()); // from now on, written() reports this log
+    sealedSizes.putIfAbsent(id, Optional.empty()); // written() now reports this log's writes
     try {
       LogCompression.Size size = files.measure(id);
       sealedSizes.put(id, Optional.of(size));
@@ -367,14 +342,14 @@ public final class Compressor implements Compression {
     if (policy.isEnabled(id)) {
       files.compress(id);
     }
-    var unused = measure(id); // updates the size; new files are queued separately
+    var unused = measure(id); // records the size after compression
     synchronized (this) {
       enqueue(id, 0);
       isFailing = false;
     }
   }
 
-  /** Runs a job. If it fails, it moves to the end of the queue to be retried. */
+  /** Runs a job. A failed job moves to the end of the queue and is retried. */
   private void attempt(Job job) {
     long begun = NodeClock.monotonicNanos();
     try {
@@ -386,10 +361,7 @@ public final class Compressor implements Compression {
     }
   }
 
-  /**
-   * Runs a task that looks for logs to compress. Tries twice, because files may be deleted while
-   * they are being read.
-   */
+  /** Runs a task that reads logs. Tries twice, because a file may be deleted during the read. */
   private void check(String subject, EventLog.FileTask task) {
     Throwable cause = null;
     for (int n = 0; n < 2 && !isClosed; n++) {
@@ -406,8 +378,8 @@ public final class Compressor implements Compression {
     String suffix = isClosed ? null : failureLog.suffix(NodeClock.monotonicNanos());
     if (suffix != null) {
       LOG.warn(
-          "Cannot read {} to find segments to compress: {}; they stay uncompressed until it changes"
-              + " or the node restarts{}",
+          "Cannot read {} to find segments to compress: {}; they stay uncompressed until that"
+              + " log is written again or the node restarts{}",
           subject,
           FileErrors.describe(cause),
           suffix);
@@ -450,11 +422,7 @@ public final class Compressor implements Compression {
     workers.close();
   }
 
-  /**
-   * Opens a log for the compressor's thread.
-   *
-   * @throws IOException if the log is damaged or the store is closing
-   */
+  /** Opens a log for the compressor's thread. Fails if it is damaged or the store is closing. */
   EventLog open(String persistenceId) throws IOException {
     return files.open(persistenceId);
   }

@@ -13,7 +13,6 @@ public final class CopyTarget {
   private final EmbeddedStore store;
   private final EventLog log;
 
-  /** Fills an empty log. */
   public interface Filler {
     void fill(CopyTarget target) throws IOException;
   }

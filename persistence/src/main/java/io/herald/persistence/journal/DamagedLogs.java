@@ -43,7 +43,6 @@ final class DamagedLogs {
     highest.merge(persistenceId, sequenceNr, Math::max);
   }
 
-  /** See {@link EmbeddedStore#reportDamage}. */
   void report(String persistenceId) {
     String what = unreported.remove(persistenceId);
     if (what != null) {
@@ -93,7 +92,7 @@ final class DamagedLogs {
     return accepted.contains(persistenceId);
   }
 
-  /** Reverts {@link #accept} for a damaged log, because another node now has a better replica. */
+  /** Reverses {@link #accept}, because another node now has a better replica of the log. */
   void reject(String persistenceId) {
     accepted.remove(persistenceId);
   }

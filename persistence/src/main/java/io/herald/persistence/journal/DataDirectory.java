@@ -48,15 +48,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class DataDirectory implements AutoCloseable {
   /**
-   * The data format. It changes when a release can no longer read the data of the previous one. New
-   * events and new components do not change it; see {@link io.herald.persistence.RecordSerializer}.
+   * The data format version. It changes when a release can no longer read the previous release's
+   * data. Adding event types or record components does not change it; see {@link
+   * io.herald.persistence.RecordSerializer}.
    */
   static final int FORMAT = 4;
 
-  /**
-   * The format of a directory until its first log file is compressed. A process that cannot load
-   * zstd opens only this format.
-   */
+  /** The format version of a directory without compressed files. It can be opened without zstd. */
   static final int UNCOMPRESSED_FORMAT = 3;
 
   private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
@@ -66,7 +64,7 @@ public final class DataDirectory implements AutoCloseable {
   public static final String FORMAT_FILE = "format";
   public static final String NSQD_IMPORT = "nsqd-import";
 
-  /** Everything that a node with any store, or a command, creates directly in a data directory. */
+  /** Every file and subdirectory that Herald may create at the top level of a data directory. */
   public static final Set<String> NAMES =
       Set.of(
           "archive",
@@ -175,7 +173,6 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Keeps the lock only if the check passes. */
   private DataDirectory hold(Check check) throws IOException {
     try {
       check.run(this);
@@ -211,7 +208,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Returns the directory if this JVM has it open and no store is using it; otherwise opens it. */
+  /** Reserves a directory for one store. Opens the directory if this JVM has not yet done so. */
   static DataDirectory attach(Path directory) {
     synchronized (HELD) {
       DataDirectory held = held(directory);
@@ -221,7 +218,6 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Whether the directory is currently open in this JVM. */
   static boolean isHeld(Path directory) {
     synchronized (HELD) {
       return held(directory) != null;
@@ -293,8 +289,8 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * The {@link #NAMES} that exist, except for an empty {@link RestoreMark} file, which an operator
-   * may have created.
+   * Lists Herald's files in the directory. Ignores an empty restore marker, which an operator may
+   * have created by hand.
    */
   private static List<String> usedNames(Path path) throws IOException {
     List<String> used = new ArrayList<>();

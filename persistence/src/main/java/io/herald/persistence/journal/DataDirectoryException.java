@@ -33,9 +33,10 @@ public final class DataDirectoryException extends IllegalStateException {
 
   static DataDirectoryException foreign(Path directory, List<String> names) {
     return new DataDirectoryException(
-        ("data directory %s has no valid format file, but has names that Herald would overwrite or"
-                + " delete: %s. Nothing has been changed. Choose another --data-path, such as a new"
-                + " subdirectory. If these are Herald's files, put the format file back")
+        ("data directory %s has no valid format file,"
+                + " but contains files that Herald would overwrite or delete: %s."
+                + " Nothing has been changed. Choose another --data-path, such as a new subdirectory."
+                + " If these are Herald's files, put the format file back")
             .formatted(directory, String.join(", ", names)));
   }
 
@@ -48,8 +49,8 @@ public final class DataDirectoryException extends IllegalStateException {
 
   static DataDirectoryException ofAnotherFormat(Path directory, int found) {
     return new DataDirectoryException(
-        ("data directory %s has format %d, but this release reads formats %d and %d: start with an empty"
-                + " --data-path, or with the release that wrote it")
+        ("data directory %s has format %d, but this release reads formats %d and %d:"
+                + " start with an empty --data-path, or with the release that wrote it")
             .formatted(directory, found, DataDirectory.UNCOMPRESSED_FORMAT, DataDirectory.FORMAT));
   }
 }

@@ -38,7 +38,6 @@ final class DeletionMark {
     return bytes.getLong(8);
   }
 
-  /** Replaces the mark; durable on return. */
   static void write(Storage storage, Path directory, long deletedTo) throws IOException {
     var bytes = ByteBuffer.allocate(BYTES).putLong(MAGIC).putLong(deletedTo);
     bytes.putInt(checksum(bytes)).flip();

@@ -22,10 +22,10 @@ public final class DirectoryName {
   private DirectoryName() {}
 
   /**
-   * Reads or creates the site ID of a locked data directory. The ID changes with each restore, so
-   * that pipes from other sites can copy back the messages that the backup lacks. If the file
-   * cannot be used, returns a temporary ID that lasts until the next start, because a node with a
-   * full disk must still start.
+   * Reads or creates the site ID of a locked data directory. Each restore changes the ID, so that
+   * pipes can copy the messages that the backup lacks back from other sites. A node with a full
+   * disk must still start, so if the file is unusable, this returns an ID that lasts until the next
+   * start.
    */
   public static String of(Path dataDirectory) {
     Path file = dataDirectory.resolve(FILE);

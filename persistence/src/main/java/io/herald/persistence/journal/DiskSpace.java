@@ -22,7 +22,7 @@ public interface DiskSpace {
       };
 
   /**
-   * How full a disk is.
+   * How full a disk is. {@code last} is half of the reserve, but at most 64 MiB.
    *
    * <pre>
    * free: all ───── reserve ─────────── last ────────────── last / 4 ── last / 16 ──────── 0
@@ -60,9 +60,8 @@ public interface DiskSpace {
     }
 
     /**
-     * The space still available for redriving dead letters to their original topic. It exceeds the
-     * space for dead letters, so that a redrive, which frees their space, still works when they
-     * fill the disk.
+     * The space still available for redriving dead letters to their original topic. It exceeds
+     * {@link #deadLetterBytes}, so a redrive still works when dead letters have filled the disk.
      */
     public long redriveBytes() {
       return freeBytes - lastBytes() / 16;
@@ -76,9 +75,7 @@ public interface DiskSpace {
       return freeBytes >= reserveBytes ? 0 : 2 * reserveBytes - freeBytes;
     }
 
-    /**
-     * Whether the space for new messages, {@link #writableBytes}, is nearly or completely used up.
-     */
+    /** Whether the space for new messages is nearly or completely used up. */
     public boolean isExhausted() {
       return writableBytes() < lastBytes() / 4;
     }
@@ -89,7 +86,6 @@ public interface DiskSpace {
 
   long totalBytes();
 
-  /** The compression of the segments on this disk. */
   default Compression compression() {
     return Compression.NONE;
   }
@@ -97,67 +93,60 @@ public interface DiskSpace {
   /** Asynchronously frees the space that is retained only for backups in progress. */
   default void abortBackups() {}
 
-  /**
-   * The reason why newly written data would be lost, such as a deleted data directory; empty if
-   * there is no such problem.
-   */
+  /** Why new writes would be lost, such as a deleted data directory; empty if all is well. */
   default Optional<String> absence() {
     return Optional.empty();
   }
 
   /** The disk that contains a directory; unlimited if its file system does not report a size. */
   static DiskSpace of(Path directory) {
-    return new DiskOf(directory);
+    return new DirectoryDisk(directory);
   }
 
   /** The disk of an open store. Detects when the store's files have been moved or deleted. */
   static DiskSpace of(EmbeddedStore store) {
-    DataDirectory data = store.dataDirectory();
-    DiskSpace disk = of(data.path());
-    return new DiskSpace() {
-      @Override
-      public long freeBytes() {
-        return disk.freeBytes();
-      }
+    return new StoreDisk(store);
+  }
 
-      @Override
-      public long totalBytes() {
-        return disk.totalBytes();
-      }
+  final class StoreDisk extends DirectoryDisk {
+    private final EmbeddedStore store;
+    private final DataDirectory data;
 
-      @Override
-      public Compression compression() {
-        return store.compression();
-      }
+    private StoreDisk(EmbeddedStore store) {
+      super(store.dataDirectory().path());
+      this.store = store;
+      this.data = store.dataDirectory();
+    }
 
-      @Override
-      public void abortBackups() {
-        var unused =
-            store.async(
-                () -> {
-                  Checkpoint.endAll(data);
-                  return null;
-                });
-      }
+    @Override
+    public Compression compression() {
+      return store.compression();
+    }
 
-      /**
-       * Checks that the data directory still exists. Write errors would not reveal its deletion,
-       * because writes to open files still succeed.
-       */
-      @Override
-      public Optional<String> absence() {
-        try {
-          return store.hasItsJournal()
-              ? Optional.empty()
-              : Optional.of(
-                  ("the data directory %s has been deleted, moved, replaced or unmounted;"
-                          + " restore it or restart the node")
-                      .formatted(data.path()));
-        } catch (IOException unknown) {
-          return Optional.of("the data directory cannot be read: " + FileErrors.describe(unknown));
-        }
+    @Override
+    public void abortBackups() {
+      var unused =
+          store.async(
+              () -> {
+                Checkpoint.endAll(data);
+                return null;
+              });
+    }
+
+    /** Checks that the data directory exists, since writes to deleted open files still succeed. */
+    @Override
+    public Optional<String> absence() {
+      try {
+        return store.hasItsJournal()
+            ? Optional.empty()
+            : Optional.of(
+                ("the data directory %s has been deleted, moved, replaced or unmounted;"
+                        + " restore it or restart the node")
+                    .formatted(data.path()));
+      } catch (IOException unknown) {
+        return Optional.of("the data directory cannot be read: " + FileErrors.describe(unknown));
       }
-    };
+    }
   }
 
   /**
@@ -166,12 +155,12 @@ public interface DiskSpace {
    * a total size of 0, so the last known values are returned while the total reads 0. {@link
    * java.nio.file.FileStore} would throw on an error instead, but cannot be obtained in a chroot.
    */
-  final class DiskOf implements DiskSpace {
+  class DirectoryDisk implements DiskSpace {
     private final File directory;
     private volatile long freeBytes = Long.MAX_VALUE;
     private volatile long totalBytes = Long.MAX_VALUE;
 
-    private DiskOf(Path directory) {
+    private DirectoryDisk(Path directory) {
       this.directory = directory.toFile();
     }
 

@@ -36,7 +36,6 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
   /** The latest write of each persistence ID, while it is in flight. */
   private final Map<String, CompletableFuture<Done>> writing = new ConcurrentHashMap<>();
 
-  /** Called by Akka. */
   public EmbeddedJournal() {
     var system = (ExtendedActorSystem) context().system();
     this.store = EmbeddedStore.of(system);
@@ -94,8 +93,8 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
   /**
    * Reads the highest sequence number, as the first step of an actor's recovery. First waits for
    * any write that the actor's previous instance still has in flight, because a write is invisible
-   * locally until it is replicated. Otherwise the new instance could append to a segment that this
-   * write seals.
+   * locally until it is replicated. That write might seal a segment, and the new instance must not
+   * append to a sealed segment.
    */
   @Override
   public Future<Long> doAsyncReadHighestSequenceNr(String persistenceId, long fromSequenceNr) {
@@ -137,7 +136,6 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
                     : CompletableFuture.completedFuture(Done.getInstance()));
   }
 
-  /** Turns records into the events Akka replays. */
   private final class ReplaySink implements LogReader.Sink {
     private final String persistenceId;
     private final Consumer<PersistentRepr> target;

@@ -29,13 +29,11 @@ import java.util.concurrent.CompletionStage;
  */
 public final class EmbeddedReadJournal
     implements ReadJournalProvider, CurrentEventsByPersistenceIdQuery, CurrentPersistenceIdsQuery {
-  /** The plugin ID. */
   public static final String IDENTIFIER = "herald.persistence.embedded-query";
 
   private final EmbeddedStore store;
   private final LogRecord.Converter converter;
 
-  /** Called by Akka. */
   public EmbeddedReadJournal(ExtendedActorSystem system) {
     this.store = EmbeddedStore.of(system);
     this.converter = new LogRecord.Converter(system);
@@ -47,20 +45,12 @@ public final class EmbeddedReadJournal
     return Source.unfoldAsync(
             new Progress(fromSequenceNr, null, false),
             progress -> read(persistenceId, toSequenceNr, progress))
-        .buffer(
-            1,
-            OverflowStrategy
-                .backpressure()) // reads the next chunk while the current one is emitted
+        .buffer(1, OverflowStrategy.backpressure()) // reads one chunk ahead
         .mapConcat(chunk -> chunk)
         .mapError(CompletionException.class, EmbeddedStore::unwrap);
   }
 
-  /**
-   * How far a stream has read.
-   *
-   * @param next the lowest sequence number not read yet
-   * @param reader null before the first chunk
-   */
+  /** How far a stream has read. {@code reader} is null before the first chunk. */
   private record Progress(long next, LogReader reader, boolean isAtEnd) {}
 
   /** Reads a chunk of events, up to the last one that was committed when the stream started. */

@@ -22,7 +22,6 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
   private final EmbeddedStore store;
   private final LogRecord.Converter converter;
 
-  /** Called by Akka. */
   public EmbeddedSnapshotStore() {
     var system = (ExtendedActorSystem) context().system();
     this.store = EmbeddedStore.of(system);
@@ -63,7 +62,7 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
       if (found.isPresent()) {
         return found;
       }
-      store.checkIsComplete(persistenceId); // other nodes may have an intact snapshot
+      store.checkIsComplete(persistenceId); // fails if another replica can repair the damage
       anyDamaged = true;
     }
     if (anyDamaged && deletedTo > 0) {

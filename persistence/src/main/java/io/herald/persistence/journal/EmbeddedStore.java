@@ -43,10 +43,7 @@ import org.slf4j.LoggerFactory;
 public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(EmbeddedStore.class);
 
-  /**
-   * Runs each task on a new thread. Tasks such as copying a log from another node block on the
-   * network, so they must not use the store's small thread pool.
-   */
+  /** Starts a thread per task, so that waiting for other nodes cannot exhaust the store's pool. */
   private static final Executor COPYING =
       task -> {
         ExecutorService thread = NodeRuntime.current().pool("herald-store-copy", 1);
@@ -117,7 +114,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     this.snapshots = new SnapshotFiles(data, storage, context.repairs());
   }
 
-  /** The store of an actor system; see {@link EmbeddedStoreExtension}. */
   public static EmbeddedStore of(ClassicActorSystemProvider system) {
     return EmbeddedStoreExtension.ID.get(system);
   }
@@ -192,7 +188,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return context.repairs().all();
   }
 
-  /** The compressor of this store, which is idle until it is started. */
   public Compressor compression() {
     return context.compressor();
   }
@@ -214,9 +209,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return data;
   }
 
-  /**
-   * The durability level at which {@code herald.persistence.embedded-journal} acknowledges writes.
-   */
   public Durability durability() {
     return durability;
   }
@@ -253,7 +245,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return LogDirectories.persistenceIds(data.journal());
   }
 
-  /** The segments that have a {@link LogMarker}, including those whose directory is missing. */
+  /** The segments that should have log files, according to their {@link LogMarker}s. */
   public List<String> markedSegments() throws IOException {
     return LogDirectories.persistenceIds(data.snapshots()).stream()
         .filter(LogMarker::isUsedBy)
@@ -261,8 +253,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * The persistence IDs whose local replica is damaged, each with the highest sequence number known
-   * to exist on other nodes. They cannot be read until {@link #replaceLog} has copied them.
+   * Maps the persistence ID of each damaged local log to the highest sequence number known to exist
+   * on other nodes. Such a log cannot be read until {@link #replaceLog} has replaced it.
    */
   public Map<String, Long> damaged() {
     Map<String, Long> all = new HashMap<>();
@@ -273,9 +265,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
-   * Logs an error for one of the {@link #damaged} logs, only the first time. Call this only after
-   * the Raft log has been replayed. Before that, a log that was deliberately deleted just before a
-   * crash would be reported as lost.
+   * Logs an error, once, for a damaged log. Call this only after the Raft log has been replayed, or
+   * a log that was deleted on purpose just before a crash would be reported as lost.
    */
   public void reportDamage(String persistenceId) {
     damaged.report(persistenceId);
@@ -303,8 +294,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** Allows reading a damaged log, because no node has a better replica. */
   public void accept(String persistenceId) {
     log.error(
-        "No node has an intact replica of {}; continuing with the readable part of"
-            + " the local replica",
+        "No node has an intact replica of {};"
+            + " continuing with the readable part of the local replica",
         persistenceId);
     damaged.accept(persistenceId);
   }
@@ -336,7 +327,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         });
   }
 
-  /** A blocking operation. */
   public interface Blocking<T> {
     T run() throws IOException;
   }
@@ -397,7 +387,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   CompletableFuture<Done> writeHere(LogRecord.Batch batch, Durability durability) {
     CompletableFuture<Done> written = null;
-    while (written == null) { // retry if the slot has just been retired
+    while (written == null) { // null: the log was just evicted from the cache, so retry
       written = slot(batch.persistenceId()).write(stages.get(durability), batch);
     }
     return written;
@@ -422,7 +412,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** Like {@link #afterWrites}, for a caller that changes the log. */
   CompletableFuture<EventLog> forChange(String persistenceId) {
     LogSlot slot = slot(persistenceId);
-    while (!slot.tryUse()) { // retry if the slot has just been retired
+    while (!slot.tryUse()) { // the log was just evicted from the cache, so retry
       slot = slot(persistenceId);
     }
     return slot.afterWrites().thenApply(EmbeddedStore::complete);
@@ -546,15 +536,13 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             executor);
   }
 
-  /** See {@link Trash#discard}. */
   void discard(Path temporary) {
     trash.discard(temporary);
   }
 
   /**
-   * Removes a persistence ID's entry from {@link #slots}, unless the entry has been used to change
-   * the log. Otherwise entries would accumulate for purged or unknown IDs, which are rarely used
-   * again.
+   * Evicts a log from the cache of open logs, unless it has been written to. Otherwise the cache
+   * would fill up with purged and unknown persistence IDs.
    */
   private void retire(String persistenceId, LogSlot slot) {
     if (slot.retire()) {
@@ -577,7 +565,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               context.handles().forgetAll(data.journal().resolve(name));
             }
           }
-          var unused = context.before().take(persistenceId); // forget its expected length
+          var unused = context.before().take(persistenceId); // forget the expected sequence number
           return Done.getInstance();
         });
   }
@@ -625,7 +613,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
   }
 
-  /** Strips the wrapper exception and returns the original cause. */
   static Throwable unwrap(Throwable error) {
     return error instanceof CompletionException && error.getCause() != null
         ? error.getCause()
@@ -660,7 +647,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       }
     } catch (IOException e) {
       log.warn(
-          "Could not close the store in {} cleanly; the next startup will check its" + " logs",
+          "Could not close the store in {} cleanly; the next startup will check its logs",
           data.path(),
           e);
     }
@@ -684,19 +671,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return slot != null && slot.isOpen() ? slot.opening().join().view().highestSequenceNr() : 0;
   }
 
-  /**
-   * Sets the highest known sequence number of a log before its first use after a crash. If the log
-   * turns out to be shorter, it is damaged.
-   */
+  /** Sets the sequence number that a log must reach in recovery; otherwise it counts as damaged. */
   public void expect(String persistenceId, long sequenceNr) {
     context.before().expect(persistenceId, sequenceNr);
     expectedLogs.incrementAndGet();
   }
 
   /**
-   * The remaining startup delay for background work that scans every log; zero or less once it may
-   * run. Running such work right after a cluster restart would double the time until clients are
-   * served. The delay is 2 ms for each log passed to {@link #expect}, up to a minute.
+   * How much longer background scans of all logs must wait after startup; zero or less if they may
+   * run. Scanning right after a cluster restart would double the time until clients are served.
    */
   public long scanDelayNanos() {
     long millis = Math.min(60_000, 2 * expectedLogs.get());
@@ -707,17 +690,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     expectedLogs.set(0);
   }
 
-  /**
-   * The store's entry for the log of one persistence ID. Writes that arrive before the log is
-   * recovered are queued here in order.
-   */
+  /** An entry in the cache of open logs. It queues writes in order until its log is recovered. */
   static final class LogSlot {
     private final CompletableFuture<EventLog> opening;
     private final Executor executor;
     private CompletableFuture<Done> lastWrite =
         CompletableFuture.completedFuture(Done.getInstance());
     private boolean isQueueing;
-    private boolean isUsed; // whether the log was written or changed via this slot
+    private boolean isUsed; // whether the log has been changed since it was opened
     private boolean isRetired;
 
     LogSlot(CompletableFuture<EventLog> opening, Executor executor) {
@@ -738,9 +718,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
 
     /**
-     * Marks this slot for removal from the store's cache and closes its log. Does nothing if the
-     * log is still being opened or has been changed through this slot. Returns whether the slot is
-     * retired.
+     * Closes the log so that it can be evicted from the cache, unless it is still being opened or
+     * has been changed. Returns whether it can be evicted.
      */
     synchronized boolean retire() {
       if (isOpen() && !isUsed) {
@@ -751,10 +730,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return isRetired;
     }
 
-    /**
-     * Marks this slot as used for a change, which keeps it in the store's cache. Returns false if
-     * the slot has already been retired from the cache.
-     */
+    /** Keeps this log in the cache for a write. Returns false if it has already been evicted. */
     synchronized boolean tryUse() {
       isUsed = true;
       return !isRetired;
@@ -763,7 +739,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     /**
      * Writes immediately on this thread if the log is open and no earlier write is queued.
      *
-     * @return null if the slot is retired; the caller must then use a new slot
+     * @return null if this entry was evicted from the cache; the caller must look the log up again
      */
     synchronized CompletableFuture<Done> write(CommitStage stage, LogRecord.Batch batch) {
       if (!tryUse()) {
@@ -783,9 +759,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return mine;
     }
 
-    /**
-     * Whether a write can be submitted right away, because the log is open and no write is queued.
-     */
     private boolean isIdle() {
       return isOpen() && !isQueueing;
     }

@@ -52,7 +52,6 @@ public record EmbeddedStoreSettings(
     atLeast("read-chunk-bytes", readChunkBytes, 4096);
   }
 
-  /** The data directory set in an actor system's configuration. */
   static Path directory(Config root) {
     String directory = root.getString("herald.embedded-store.dir");
     if (directory.isEmpty()) {

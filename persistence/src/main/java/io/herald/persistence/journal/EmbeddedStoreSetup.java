@@ -13,12 +13,10 @@ public final class EmbeddedStoreSetup extends Setup {
   private final Storage storage;
   private final Optional<Replication> replication;
 
-  /** Wraps an open directory. */
   public EmbeddedStoreSetup(DataDirectory dataDirectory) {
     this(dataDirectory, new Storage.Disk(), Optional.empty());
   }
 
-  /** Wraps an open directory whose store is replicated to other nodes. */
   public EmbeddedStoreSetup(DataDirectory dataDirectory, Replication replication) {
     this(dataDirectory, new Storage.Disk(), Optional.of(replication));
   }

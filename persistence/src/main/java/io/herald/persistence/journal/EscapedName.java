@@ -11,8 +11,7 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * Maps a persistence ID to a directory name. The mapping is reversible and safe for any Java
- * string.
+ * Maps any persistence ID to a safe directory name, reversibly.
  *
  * <ul>
  *   <li>{@code a-z 0-9 _ # | -} and any dot except a leading one are unchanged;

@@ -32,14 +32,14 @@ final class EventLog {
   private final Path directory;
   private final byte[] directoryName; // ASCII
   private final long fileBytesMax;
-  private final Object deletion = new Object(); // lock order: acquire before this object's monitor
+  private final Object deletion = new Object(); // lock it before synchronized (this), never after
   private boolean purged; // guarded by deletion
 
   // The following fields are guarded by this object's monitor.
   private List<LogFile> files;
   private LogFile active; // if null, the next append creates a file
   private long writtenSequenceNr;
-  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // only in the commit log
+  private final List<LogRecord.Batch> unwritten = new ArrayList<>(); // not in the log file yet
   private volatile long unwrittenBytes; // bytes not yet in the log file; any thread may read
 
   // Leftovers of failed writes that must be cleaned up. Guarded by this object's monitor.
@@ -50,16 +50,12 @@ final class EventLog {
   private final AtomicInteger failedFsyncs = new AtomicInteger();
   private volatile View view;
   private volatile boolean directoryDurable;
-  private volatile long journalVersion; // for LogDirectories.Parent.sync of this directory
+  private volatile long journalVersion; // the parent directory's version that lists this log
   private volatile boolean closed; // purged, or to be recovered again before its next use
   private volatile List<Long> missingFiles = List.of();
-  private volatile Size listed; // the directory size that hasKeptItsSize last saw
+  private volatile Size listed; // the total size of the log files at the last check
   private volatile boolean isReplaced; // whether a copy from another node replaced this log
 
-  /**
-   * @param recovered the files and sequence numbers found by {@link LogRecovery}; appends go to the
-   *     last file unless it is sealed
-   */
   EventLog(Context context, String persistenceId, Path directory, View recovered) {
     this.context = context;
     this.persistenceId = persistenceId;
@@ -75,11 +71,7 @@ final class EventLog {
     this.directoryDurable = active != null && active.isNameDurable();
   }
 
-  /**
-   * Thrown when events with these sequence numbers already exist, from another writer or a retried
-   * write. All replicas of a log reject such a write, whereas any other failure affects only one
-   * replica.
-   */
+  /** Thrown for sequence numbers that already exist. All replicas agree, so this is not damage. */
   static final class AlreadyWrittenException extends IllegalStateException {
     private static final long serialVersionUID = 1L;
 
@@ -103,7 +95,6 @@ final class EventLog {
     return directory;
   }
 
-  /** The directory's name, as stored in the {@link CommitLog}. */
   byte[] directoryName() {
     return directoryName;
   }
@@ -125,8 +116,8 @@ final class EventLog {
     writeBack();
     rollIfFull(batch);
     if (active == null) {
-      // Name the file after the next expected sequence number, even if the batch starts later
-      // because an event was rejected. The name then shows where the previous file ends.
+      // Name the file after the next expected sequence number, even if the batch starts at a higher
+      // one. Recovery then knows from this name where the previous file ends.
       active = new LogFile(persistenceId, directory, writtenSequenceNr + 1, indexIntervalBytes());
     }
     long end = write(batch);
@@ -179,7 +170,11 @@ final class EventLog {
       return created;
     } catch (FileAlreadyExistsException e) {
       closed = true;
-      throw new IOException("files have appeared in " + directory + "; reading them first", e);
+      throw new IOException(
+          "unexpected log files have appeared in "
+              + directory
+              + "; the log will be recovered again before the next write",
+          e);
     }
   }
 
@@ -199,11 +194,7 @@ final class EventLog {
     }
   }
 
-  /**
-   * Makes a final attempt to remove the leftovers of failed writes, because no write will follow.
-   *
-   * @return false if some remain
-   */
+  /** Tries once more to remove the leftovers of failed writes. Returns false if some remain. */
   synchronized boolean undoAtShutdown() {
     try {
       if (!closed) {
@@ -264,9 +255,9 @@ final class EventLog {
   }
 
   /**
-   * Whether a batch of this size may be written to the {@link CommitLog} first and to its log file
-   * later. The log file must have space for it. The file and all its earlier contents must also
-   * survive a process crash or, with {@link Durability#POWER}, a power failure.
+   * Whether a batch of this size may be written to the {@link CommitLog} now and to its log file
+   * later. The log file must have space for the batch. Its existing contents must already be safe
+   * from a process crash, and with {@link Durability#POWER} also from a power failure.
    */
   synchronized boolean canReserve(long bytes, Durability durability) {
     return !closed
@@ -279,10 +270,7 @@ final class EventLog {
         && active.end() + bytes <= fileBytesMax;
   }
 
-  /**
-   * Reserves a position for a batch without writing it. {@link #canReserve} must have returned
-   * true.
-   */
+  /** Assigns a batch its position in the file without writing it. Requires {@link #canReserve}. */
   synchronized CommitLog.PlacedBatch reserve(LogRecord.Batch batch) {
     checkIsNext(batch);
     long position = active.end();
@@ -317,7 +305,7 @@ final class EventLog {
     unwrittenBytes = unwritten.stream().mapToLong(LogRecord.Batch::recordBytes).sum();
   }
 
-  /** Rolls back all batches that have not been published, because they are not durable. */
+  /** Discards all batches that are not yet visible to readers, after a failed write or fsync. */
   synchronized void rollBack(Throwable cause) {
     View confirmed = view;
     long writtenTo = active == null ? Long.MAX_VALUE : writtenTo(active);
@@ -375,7 +363,7 @@ final class EventLog {
       context.storage().syncDirectory(directory);
     }
     active.seal();
-    context.sync().written(this, active); // completes the index on disk
+    context.sync().written(this, active); // the next fsync also finishes the file's index
     active = null;
   }
 
@@ -393,7 +381,7 @@ final class EventLog {
           throw new IOException("the log is being written or deleted");
         }
         undoPending();
-        // Leave a file without records open. Files are named after their first sequence number,
+        // Do not seal a file without records. Files are named after their first sequence number,
         // so the next file would get the same name.
         if (active != null && active.end() > LogFile.HEADER_BYTES) {
           notingDamage(this::seal);
@@ -407,10 +395,7 @@ final class EventLog {
     }
   }
 
-  /**
-   * Runs an fsync and marks the log as damaged if it fails, because the {@link BackgroundSync}
-   * would not see that failure.
-   */
+  /** Runs an fsync. If it fails, marks the log as damaged, as the background fsync would. */
   private void notingDamage(FileTask fsync) throws IOException {
     try {
       fsync.run();
@@ -456,7 +441,7 @@ final class EventLog {
     file.markCreated();
     file.adoptCompressed(summary.bytes());
     synchronized (deletion) {
-      var unused = sealAll(); // so that a power failure leaves no gap before the file
+      var unused = sealAll(); // fsyncs the earlier files, so a power failure leaves no gap
       synchronized (this) {
         if (summary.firstSequenceNr() != writtenSequenceNr + 1
             || active != null
@@ -485,18 +470,14 @@ final class EventLog {
     }
   }
 
-  /**
-   * Fsyncs a file and its directory entry.
-   *
-   * @return the position up to which the file is durable
-   */
+  /** Fsyncs a file and its directory entry. Returns the position up to which it is durable. */
   long force(LogFile file) throws IOException {
     // First fsync the earlier files that were truncated to roll back a write. Otherwise a power
     // failure could bring back those events, whose sequence numbers this file has reused.
     for (LogFile before : shortenedBefore(file)) {
       unlessDeleted(before, () -> force(before));
     }
-    synchronized (file) { // one fsync at a time: the OS reports an error to only one
+    synchronized (file) { // concurrent fsyncs would report an I/O error to only one caller
       long end;
       int truncations;
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
@@ -518,13 +499,7 @@ final class EventLog {
         throw e;
       }
       if (!file.isNameDurable()) {
-        context.storage().syncDirectory(directory);
-        if (!directoryDurable) {
-          LogDirectories.syncId(context.storage(), directory, persistenceId);
-          context.journal().sync(journalVersion, context.storage(), directory.getParent());
-          directoryDurable = true;
-        }
-        file.markNameDurable();
+        forceName(file);
       }
       synchronized (this) {
         if (file.markDurable(end, truncations)) {
@@ -533,6 +508,16 @@ final class EventLog {
       }
       return end;
     }
+  }
+
+  private void forceName(LogFile file) throws IOException {
+    context.storage().syncDirectory(directory);
+    if (!directoryDurable) {
+      LogDirectories.syncId(context.storage(), directory, persistenceId);
+      context.journal().sync(journalVersion, context.storage(), directory.getParent());
+      directoryDurable = true;
+    }
+    file.markNameDurable();
   }
 
   private synchronized List<LogFile> shortenedBefore(LogFile file) {
@@ -554,17 +539,14 @@ final class EventLog {
     }
   }
 
-  /** The number of times {@link #force} has failed, on any thread. */
   int failedFsyncs() {
     return failedFsyncs.get();
   }
 
   /**
-   * Tries to repair corrupt data that a reader has found in the part of a file that has not been
-   * fsynced. The operating system may have failed to write that data and dropped it from the page
-   * cache. An fsync detects this, so that the data can be restored from the commit log.
-   *
-   * @return whether the file has been fsynced and, if necessary, repaired
+   * Tries to repair corrupt data that a reader found in the part of a file that is not fsynced yet.
+   * An fsync reveals whether the operating system failed to write that data, which is then restored
+   * from the commit log. Returns false if the damage is in another part of the file.
    */
   boolean tryRepair(LogFile file, long damageEnd) throws IOException {
     synchronized (this) {
@@ -577,9 +559,8 @@ final class EventLog {
   }
 
   /**
-   * Returns a task to run before the first {@code bytes} of a file are copied without verifying
-   * their records. The task fsyncs the file, because the operating system may drop data that it
-   * failed to write, and only an fsync reveals that.
+   * Returns a task that fsyncs a file before a backup copies its first {@code bytes}. The copy does
+   * not verify checksums, so only an fsync reveals data that the operating system failed to write.
    */
   FileTask beforeCopy(LogFile file, long bytes) {
     if (isSynced(file, bytes)) {
@@ -615,10 +596,7 @@ final class EventLog {
     rewrite(file);
   }
 
-  /**
-   * Rewrites a file's header. The {@link CommitLog} does not contain the header, and replay skips a
-   * file that lacks one.
-   */
+  /** Rewrites a file's header, because replaying the commit log skips a file that lacks one. */
   private void restoreHeader(LogFile file) throws IOException {
     try (FileHandles.Lease lease = context.handles().open(file.path())) {
       if (!(lease.file() instanceof CompressedFile)) {
@@ -629,10 +607,7 @@ final class EventLog {
     }
   }
 
-  /**
-   * Rewrites in place the part of a file that may not be on disk. Otherwise fsync would skip pages
-   * that the operating system considers clean.
-   */
+  /** Writes the unsynced end of a file again, because a failed fsync marks its pages as clean. */
   synchronized void rewrite(LogFile file) throws IOException {
     long end = writtenTo(file);
     long position = file.durableTo();
@@ -702,9 +677,8 @@ final class EventLog {
   }
 
   /**
-   * Creates the {@link LogMarker} that records that this file must exist, once the file's directory
-   * entry is durable and its first events are committed. After a failure, the next write or fsync
-   * tries again.
+   * Creates a marker file that lets recovery detect the loss of this log file. Does nothing until
+   * the log file is durable and has committed events; the next write or fsync tries again.
    */
   private synchronized void addMarker(LogFile file) {
     if (file.needsMarker() && file.isNameDurable() && !closed && view.files().contains(file)) {
@@ -746,7 +720,8 @@ final class EventLog {
   /** Fails if the log may be missing events that other nodes have. */
   void checkIsComplete() throws IOException {
     if (isReplaced) {
-      throw new IOException(persistenceId + " has just been copied from another node");
+      throw new IOException(
+          "the log of " + persistenceId + " was replaced by a copy from another node; retry");
     }
     context.damaged().check(persistenceId);
   }
@@ -760,10 +735,7 @@ final class EventLog {
     return !lacksFiles() && view.files().isEmpty() && view.highestSequenceNr() == 0;
   }
 
-  /**
-   * Whether the end of the log is missing: a missing file comes after all the files that recovery
-   * found.
-   */
+  /** Whether the newest file of the log is missing. */
   boolean lacksItsEnd() {
     return missingFiles.stream().anyMatch(first -> first > view.highestSequenceNr());
   }
@@ -785,9 +757,8 @@ final class EventLog {
   }
 
   /**
-   * Whether the total size of the log files is unchanged since a call at least a second ago. This
-   * detects a file that is still being copied back into the directory, which recovery would
-   * truncate.
+   * Whether the total size of the log files has been stable for a second. If not, an operator may
+   * still be copying a file back, and recovery would truncate it.
    */
   boolean hasKeptItsSize() throws IOException {
     long bytes = 0;
@@ -805,7 +776,7 @@ final class EventLog {
 
   private record Size(long bytes, long sinceMillis) {}
 
-  /** Closes a log that has no writes. It is recovered from its files on next use. */
+  /** Closes an idle log. The store reopens it from its files when it is next used. */
   synchronized void close() {
     closed = true;
   }
@@ -826,10 +797,7 @@ final class EventLog {
     }
   }
 
-  /**
-   * Runs a task while blocking file deletion in this log. Returns the task's result, or 0 if the
-   * log has been purged.
-   */
+  /** Runs a task while no file of this log can be deleted. Returns 0 if the log has been purged. */
   long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
     synchronized (deletion) {
       return purged ? 0 : task.run();
@@ -851,8 +819,8 @@ final class EventLog {
         return;
       }
       List<LogFile> dropped = filesWithin(deletedTo);
-      // Write the marker before deleting files: afterward it is the only record of the highest
-      // sequence number.
+      // Store deletedTo before deleting the files. If none remain, it is the only record of the
+      // highest sequence number.
       DeletionMark.write(context.storage(), directory, deletedTo);
       synchronized (this) {
         files = without(files, dropped);
@@ -883,9 +851,9 @@ final class EventLog {
   }
 
   /**
-   * Whether so many of a file's events are deleted that the log should start a new file. Half of
-   * the file is enough, because an actor that retains its latest snapshots never deletes all its
-   * events. A later deletion can then remove the old file entirely.
+   * Whether deleted events make up at least half of a file. If so, the caller starts a new file, so
+   * that the old file can be removed later. This is needed because an actor that takes snapshots
+   * never deletes all of its events.
    */
   private boolean isMostlyDeleted(LogFile file, long deletedTo) {
     long deleted = file.end();
@@ -923,10 +891,7 @@ final class EventLog {
       return !files.isEmpty() && files.get(files.size() - 1) == file;
     }
 
-    /**
-     * The file that follows the given file, even if the given file has since been deleted; null if
-     * there is none.
-     */
+    /** The next file, even if the given one has been deleted; null if there is none. */
     LogFile after(LogFile file) {
       for (LogFile candidate : files) {
         if (candidate.firstSequenceNr() > file.firstSequenceNr()) {

@@ -33,103 +33,100 @@ public interface EventWriter {
   /** The largest event that can currently be written for a persistence ID, in bytes. */
   int eventBytesMax(String persistenceId);
 
-  /**
-   * Whether no node has an intact replica of a log, in which case the replicas may differ in
-   * length.
-   */
+  /** Whether no node has an intact replica of a log. The replicas may then differ in length. */
   boolean isDamaged(String persistenceId);
 
   /** Whether a read of this log has found damage on this node, and may have skipped events. */
   boolean hasSkippedEvents(String persistenceId);
 
-  /**
-   * Whether files of a segment were missing when it was last recovered. If so, it may have had more
-   * events than the recovery has found.
-   */
+  /** Whether the last recovery of this log found files missing, so events may be missing too. */
   boolean lacksFiles(String persistenceId);
 
   /**
-   * Makes the next read of a log see the files that an operator has put back. This takes effect
-   * only once two calls, at least a second apart, have found the files at the same size.
+   * Makes the next read of a log include missing files that an operator has restored. A file is
+   * included only after two calls, at least a second apart, have seen it at the same size.
    *
-   * @return whether there are such files, in which case earlier reads were incomplete
+   * @return whether restored files were found, in which case earlier reads were incomplete
    */
   default CompletableFuture<Boolean> reopen(String persistenceId) {
     return CompletableFuture.completedFuture(false);
   }
 
-  /**
-   * Completes when all acknowledged writes would survive a power loss, regardless of the durability
-   * setting.
-   */
+  /** Completes when all acknowledged writes are fsynced, regardless of the durability setting. */
   default CompletableFuture<Done> sync() {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
   /** Writes to the embedded store of an actor system. */
   static EventWriter of(ActorSystem<?> system) {
-    var classic = (ExtendedActorSystem) Adapter.toClassic(system);
-    EmbeddedStore store = EmbeddedStore.of(system);
-    var converter = new LogRecord.Converter(classic);
-    return new EventWriter() {
-      @Override
-      public CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event) {
-        List<LogRecord> records = List.of(record(sequenceNr, event));
-        return store.write(
-            new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
-      }
+    return new Embedded(system);
+  }
 
-      @Override
-      public CompletableFuture<Done> saveSnapshot(
-          String persistenceId, long sequenceNr, Object state) {
-        return store.saveSnapshot(persistenceId, record(sequenceNr, state), NodeClock.millis());
-      }
+  final class Embedded implements EventWriter {
+    private final EmbeddedStore store;
+    private final LogRecord.Converter converter;
 
-      @Override
-      public int eventBytesMax(String persistenceId) {
-        return store.eventBytesMax(persistenceId);
-      }
+    private Embedded(ActorSystem<?> system) {
+      this.store = EmbeddedStore.of(system);
+      this.converter = new LogRecord.Converter((ExtendedActorSystem) Adapter.toClassic(system));
+    }
 
-      @Override
-      public boolean isDamaged(String persistenceId) {
-        return store.isAccepted(persistenceId);
-      }
+    @Override
+    public CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event) {
+      List<LogRecord> records = List.of(record(sequenceNr, event));
+      return store.write(new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
+    }
 
-      @Override
-      public boolean hasSkippedEvents(String persistenceId) {
-        return store.repairReports().stream()
-            .anyMatch(each -> persistenceId.equals(each.persistenceId()));
-      }
+    @Override
+    public CompletableFuture<Done> saveSnapshot(
+        String persistenceId, long sequenceNr, Object state) {
+      return store.saveSnapshot(persistenceId, record(sequenceNr, state), NodeClock.millis());
+    }
 
-      @Override
-      public boolean lacksFiles(String persistenceId) {
-        return store.lacksFiles(persistenceId);
-      }
+    @Override
+    public int eventBytesMax(String persistenceId) {
+      return store.eventBytesMax(persistenceId);
+    }
 
-      @Override
-      public CompletableFuture<Boolean> reopen(String persistenceId) {
-        return store.reopen(persistenceId);
-      }
+    @Override
+    public boolean isDamaged(String persistenceId) {
+      return store.isAccepted(persistenceId);
+    }
 
-      @Override
-      public CompletableFuture<Done> sync() {
-        if (store.durability() == Durability.POWER) {
-          return EventWriter.super.sync();
-        }
-        return store.async(
-            () -> {
-              store.syncAll();
-              StoreHealth health = store.health();
-              if (!health.isHealthy()) {
-                throw new IOException(health.reason());
-              }
-              return Done.getInstance();
-            });
-      }
+    @Override
+    public boolean hasSkippedEvents(String persistenceId) {
+      return store.repairReports().stream()
+          .anyMatch(each -> persistenceId.equals(each.persistenceId()));
+    }
 
-      private LogRecord record(long sequenceNr, Object payload) {
-        return converter.record(sequenceNr, NodeClock.millis(), payload, Option.empty());
+    @Override
+    public boolean lacksFiles(String persistenceId) {
+      return store.lacksFiles(persistenceId);
+    }
+
+    @Override
+    public CompletableFuture<Boolean> reopen(String persistenceId) {
+      return store.reopen(persistenceId);
+    }
+
+    @Override
+    public CompletableFuture<Done> sync() {
+      if (store.durability() == Durability.POWER) {
+        return EventWriter.super.sync();
       }
-    };
+      return store.async(
+          () -> {
+            store.syncAll();
+            StoreHealth health = store.health();
+            if (!health.isHealthy()) {
+              throw new IOException(health.reason());
+            }
+            return Done.getInstance();
+          });
+    }
+
+    private LogRecord record(long sequenceNr, Object payload) {
+      return converter.record(sequenceNr, NodeClock.millis(), payload, Option.empty());
+    }
   }
 }

@@ -7,14 +7,10 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
-/** Explains file errors to operators. */
 public final class FileErrors {
   private FileErrors() {}
 
-  /**
-   * Describes an error as a sentence fragment, without Java class names. The exception's own
-   * message is often just the file name.
-   */
+  /** Describes an error for an operator. The exception's message is often just the file name. */
   public static String describe(Throwable trouble) {
     if (trouble instanceof AccessDeniedException denied) {
       return denied.getFile() + ": permission denied for user " + user();

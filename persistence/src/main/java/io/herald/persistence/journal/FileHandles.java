@@ -28,9 +28,7 @@ final class FileHandles implements AutoCloseable {
     return lease(path, false);
   }
 
-  /**
-   * Creates a file that must not exist. The handle of a deleted file with its name is not reused.
-   */
+  /** Creates a file that must not exist. */
   Lease create(Path path) throws IOException {
     forget(path);
     return lease(path, true);
@@ -84,7 +82,6 @@ final class FileHandles implements AutoCloseable {
     closeAll(remove(List.of(path)));
   }
 
-  /** Like {@link #forget}, for all files in a directory. */
   void forgetAll(Path directory) throws IOException {
     List<Handle> idle;
     synchronized (this) {
@@ -93,10 +90,7 @@ final class FileHandles implements AutoCloseable {
     closeAll(idle);
   }
 
-  /**
-   * Removes handles from the cache and returns the idle ones. The others are closed by their last
-   * user.
-   */
+  /** Removes handles from the cache and returns the idle ones. The last user closes the others. */
   private synchronized List<Handle> remove(List<Path> paths) {
     List<Handle> idle = new ArrayList<>();
     for (Path path : paths) {
@@ -111,10 +105,7 @@ final class FileHandles implements AutoCloseable {
     return idle;
   }
 
-  /**
-   * Closes all handles, even if some fail to close, because a deleted file uses disk space for as
-   * long as it is open.
-   */
+  /** Closes all handles even if some fail, because a deleted file takes space while it is open. */
   private static void closeAll(List<Handle> all) throws IOException {
     IOException failure = null;
     for (Handle handle : all) {
@@ -169,7 +160,6 @@ final class FileHandles implements AutoCloseable {
     }
   }
 
-  /** Grants use of an open file until the lease is closed. */
   final class Lease implements AutoCloseable {
     private final Handle handle;
     private final Storage.File file;

@@ -11,7 +11,6 @@ import java.util.Optional;
  * to load its native code, so only a nested class refers to it. All buffers must be direct.
  */
 final class FrameCodec {
-  /** The largest uncompressed frame. */
   static final int PLAIN_BYTES_MAX = 256 * 1024;
 
   /** The largest compressed frame; zstd expands random data by less than 1/256. */
@@ -28,8 +27,9 @@ final class FrameCodec {
     } catch (LinkageError e) {
       String reason = String.valueOf(e.getMessage()).lines().findFirst().orElse("");
       return Optional.of(
-          "cannot load the zstd library (%s); without the herald script, it needs a writable directory that allows execution,"
-                  .formatted(reason)
+          "cannot load the zstd library ("
+              + reason
+              + "); without the herald script, it needs a writable directory that allows execution,"
               + " such as -DZstdTempFolder=/var/lib/herald");
     }
   }

@@ -20,10 +20,7 @@ final class FsyncThreads implements AutoCloseable {
     this.threads = threads;
   }
 
-  /**
-   * Runs all tasks, the first on this thread, and waits for all of them to finish, even if some
-   * fail.
-   */
+  /** Runs all tasks, the first on this thread, and waits for all of them, even if some fail. */
   void runAll(List<Runnable> tasks) {
     CompletableFuture<?>[] all = new CompletableFuture<?>[tasks.size()];
     for (int n = all.length - 1; n >= 0; n--) {

@@ -39,14 +39,12 @@ public final class LogBundle implements AutoCloseable {
   private final LogRecord.Converter converter;
 
   /**
-   * The bundle's own file handles, which stay valid if a file is compressed or deleted in the
-   * meantime.
+   * Opened separately from the store's handles, so they survive a file's compression or deletion.
    */
   private final List<Storage.File> handles = new ArrayList<>();
 
   private final List<Part> parts = new ArrayList<>();
 
-  /** Receives each event of a log. */
   public interface Visitor {
     void visit(Object event) throws IOException;
   }
@@ -54,8 +52,8 @@ public final class LogBundle implements AutoCloseable {
   /**
    * A log file.
    *
-   * @param isCompressed whether {@code stored} is copied as it is
-   * @param bytes its size in the bundle
+   * @param isCompressed whether {@code stored} is already compressed, and so is copied unchanged
+   * @param bytes the file's size in the bundle
    */
   private record Part(Storage.File stored, Summary summary, boolean isCompressed, long bytes) {}
 
@@ -64,7 +62,7 @@ public final class LogBundle implements AutoCloseable {
     this.converter = converter;
   }
 
-  /** Completes with an empty bundle when the log is ready to be {@link #load}ed. */
+  /** Waits for the log's pending writes and creates its bundle. Call {@link #load} next. */
   public static CompletableFuture<LogBundle> of(
       ClassicActorSystemProvider system, String persistenceId) {
     var converter = new LogRecord.Converter((ExtendedActorSystem) system.classicSystem());
@@ -115,8 +113,7 @@ public final class LogBundle implements AutoCloseable {
   }
 
   /**
-   * Reads the whole log with a {@link LogReader}, only because that class reports any damage it
-   * finds. A replicated store then copies the log from another node.
+   * Reads the whole log, because the reader reports any damage, which triggers a replica repair.
    */
   private void reportDamage(EventLog.View view) throws IOException {
     var reader = new LogReader(log, 1, view.highestSequenceNr());
@@ -167,7 +164,7 @@ public final class LogBundle implements AutoCloseable {
     }
   }
 
-  /** Joins the pieces of several sources, each of which ends with null. */
+  /** Concatenates the buffers from several sources. A source returns null at its end. */
   private static final class Pieces extends InputStream {
     private final Queue<Blocking<ByteBuffer>> sources;
     private ByteBuffer piece;

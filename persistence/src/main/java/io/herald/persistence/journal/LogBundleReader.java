@@ -19,15 +19,12 @@ import java.util.OptionalLong;
  * damage. Blocking; successive calls may come from different threads.
  */
 public final class LogBundleReader {
-  /**
-   * The maximum number of bytes by which this reader may seek backward in its source: the size of
-   * one compressed frame.
-   */
+  /** How far this reader may seek backward in its source: the size of one compressed frame. */
   public static final int REREAD_BYTES = FrameCodec.STORED_BYTES_MAX;
 
   private static final int CHUNK_BYTES = 192 * 1024;
 
-  /** A sanity limit on the number of parts. A bundle of a 1 GiB segment has only 17. */
+  /** A sanity limit on the number of log files in one object. A 1 GiB segment has only 17. */
   private static final int PARTS_MAX = 1 << 16;
 
   private final LogRecord.Converter converter; // null if the records are only verified
@@ -35,11 +32,11 @@ public final class LogBundleReader {
   private final String persistenceId;
   private final long fromSequenceNr;
   private final long toSequenceNr;
-  private ByteBuffer table; // index entries of the unread parts; null until loaded
+  private ByteBuffer table; // table of contents: the unread log files; null until loaded
   private long nextPartAt;
-  private CompressedFile file; // the current part
+  private CompressedFile file; // the log file being read
   private long salt;
-  private StrictRecords records; // null between parts
+  private StrictRecords records; // null between two log files
 
   /** The bytes of a bundle. Reads fill their target completely. */
   public interface Bytes {
@@ -252,7 +249,7 @@ public final class LogBundleReader {
     }
   }
 
-  /** One part of a bundle as a read-only file. */
+  /** One of the log files in an archived object, as a read-only file. */
   private static final class Part implements Storage.File {
     private final Bytes source;
     private final long start;

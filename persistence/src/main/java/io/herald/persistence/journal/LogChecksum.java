@@ -18,17 +18,13 @@ import java.util.zip.CRC32C;
  */
 public record LogChecksum(
     long deletedTo, long highest, long to, int checksum, ByteBuffer begin, ByteBuffer end) {
-  /** The size of {@link #begin} and {@link #end} in bytes. */
   public static final int HEAD_BYTES = 12;
 
   private static final int PIECE_BYTES = 4 << 20;
 
   /**
-   * Computes the checksum of a range. Stops after a few megabytes, so the result may cover only the
-   * start of the range. Blocking.
-   *
-   * @param to the upper bound of the range
-   * @throws IOException if the log is damaged
+   * Computes the checksum of a range of events. Stops after a few megabytes, so the result may
+   * cover only the start of the range. Blocks, and fails if the log is damaged.
    */
   public static LogChecksum of(EmbeddedStore store, String persistenceId, long from, long to)
       throws IOException {

@@ -104,10 +104,7 @@ final class LogCompression {
     }
   }
 
-  /**
-   * Measures a log's files without opening the log, because opening it after a crash costs an
-   * fsync.
-   */
+  /** Measures a log's files. Avoids opening the log, because that costs an fsync after a crash. */
   Size measure(String persistenceId) throws IOException {
     Path directory = directory(persistenceId);
     var sum = new Size(0, 0, 0);
@@ -132,7 +129,6 @@ final class LogCompression {
     }
   }
 
-  /** See {@link Compressor#open}. */
   EventLog open(String persistenceId) throws IOException {
     CompletableFuture<EventLog> opening = store.afterWrites(persistenceId);
     NodeRuntime runtime = NodeRuntime.current();
@@ -217,8 +213,8 @@ final class LogCompression {
   private long write(
       EventLog log, LogFile file, Storage.File original, long estimate, Path temporary)
       throws IOException {
-    // Require twice the estimated size to be free. Compression may use the space reserved after
-    // publishes are rejected, but must leave half of it for writing channel cursors.
+    // Require twice the estimated size to be free. Compression also runs on a nearly full disk,
+    // and must leave half of the remaining space for writing channel cursors.
     if (DiskSpace.of(temporary.getParent()).freeBytes() < 2 * estimate) {
       throw new IOException("the disk has no space for a temporary file");
     }
@@ -241,8 +237,7 @@ final class LogCompression {
   }
 
   /**
-   * Creates the marker of an incompressible file. It is not fsynced: if it is lost, the file is
-   * merely sampled again.
+   * Marks a file as incompressible. Needs no fsync: if the marker is lost, the file is retested.
    */
   private long markIncompressible(LogFile file) throws IOException {
     storage.create(LogFile.sibling(file.path(), SKIP_SUFFIX)).close();

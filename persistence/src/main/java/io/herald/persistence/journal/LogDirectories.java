@@ -11,15 +11,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * Creates and lists the directories of persistence IDs under {@code journal} or {@code snapshots}.
- */
+/** Creates and lists the per-ID directories under {@code journal} and {@code snapshots}. */
 final class LogDirectories {
   private static final String TEMPORARY = "~new~";
 
   private LogDirectories() {}
 
-  /** Creates the directory for a persistence ID, including the ID file if the ID is long. */
+  /** Creates a log's directory. If its name is abbreviated, adds a file with the full ID. */
   static void create(Storage storage, Path directory, String persistenceId) throws IOException {
     if (!EscapedName.isAbbreviated(directory.getFileName().toString())) {
       // Do not create missing parent directories. If they are gone, the stored messages are
@@ -42,7 +40,7 @@ final class LogDirectories {
     file.writeFully(ByteBuffer.wrap(id), 0);
   }
 
-  /** Makes the ID file durable, if there is one. The caller fsyncs the parent directory. */
+  /** Fsyncs the file with the full ID, which only a directory with an abbreviated name has. */
   static void syncId(Storage storage, Path directory, String persistenceId) throws IOException {
     if (EscapedName.isAbbreviated(directory.getFileName().toString())) {
       try (Storage.File file = storage.open(directory.resolve(EscapedName.ID_FILE))) {
@@ -58,7 +56,7 @@ final class LogDirectories {
    * created before it. Each new entry increments a version. Thread-safe.
    */
   static final class Parent {
-    private final AtomicLong version = new AtomicLong(1); // above durableVersion at first
+    private final AtomicLong version = new AtomicLong(1); // so the first sync always fsyncs
     private final AtomicLong durableVersion = new AtomicLong();
 
     /** Call this after creating an entry. Returns the first version that includes the entry. */
@@ -80,7 +78,6 @@ final class LogDirectories {
     }
   }
 
-  /** All persistence IDs that have a directory here. */
   static List<String> persistenceIds(Path parent) throws IOException {
     var found = new ArrayList<String>();
     for (Path directory : FileStatus.list(parent)) {

@@ -89,9 +89,8 @@ final class LogFile {
   }
 
   /**
-   * The per-file value that is mixed into record header checksums. It is computed from the
-   * persistence ID and the file name. A random salt would have to be stored in the file, where it
-   * could be damaged.
+   * The per-file value that is mixed into record header checksums. It is derived from the ID and
+   * the file name, because a random salt would have to be stored, and could be damaged.
    */
   static long salt(String persistenceId, long firstSequenceNr) {
     long mixed = firstSequenceNr * 0x9E3779B97F4A7C15L;
@@ -141,7 +140,6 @@ final class LogFile {
     return sibling(path, SparseIndex.SUFFIX);
   }
 
-  /** The path of a log file with another suffix. */
   static Path sibling(Path path, String suffix) {
     String name = path.getFileName().toString();
     return path.resolveSibling(name.substring(0, name.length() - SUFFIX.length()) + suffix);
@@ -179,12 +177,10 @@ final class LogFile {
     cachedTo = end;
   }
 
-  /** Records that the file was truncated to remove bytes beyond its valid end. */
   void markTruncated() {
     truncations++;
   }
 
-  /** Changes whenever the file is truncated. */
   int truncations() {
     return truncations;
   }
@@ -204,26 +200,22 @@ final class LogFile {
     return truncations == truncationsBefore;
   }
 
-  /** The position up to which the file is on the disk. */
   long durableTo() {
     return durableTo;
   }
 
-  /** Whether a power failure can lose only data that is also in the {@link CommitLog}. */
+  /** Whether everything in this file is either fsynced or also stored in the {@link CommitLog}. */
   boolean isDurable() {
     return nameDurable && durableTo >= cachedTo;
   }
 
-  /**
-   * Called after an fsync has failed. The operating system then considers the pages written,
-   * although they may not be on the disk, and the next fsync succeeds without writing them.
-   */
   void markFsyncFailed() {
     mustBeRewritten = true;
   }
 
   /**
-   * Whether everything after {@link #durableTo} must be written again before an fsync is reliable.
+   * Whether an fsync has failed, so that the data after {@link #durableTo} must be written again.
+   * The operating system considers those pages written, and the next fsync would skip them.
    */
   boolean mustBeRewritten() {
     return mustBeRewritten;
@@ -246,7 +238,7 @@ final class LogFile {
     discarded = true;
   }
 
-  /** Whether this is a {@link CompressedFile}. After recovery, known only for the newest file. */
+  /** Whether this is a {@link CompressedFile}. Recovery sets this flag only for the newest file. */
   boolean isCompressed() {
     return compressed;
   }
@@ -255,7 +247,7 @@ final class LogFile {
     compressed = true;
   }
 
-  /** Records that this is a durable compressed file, whose original had the given size. */
+  /** Marks this file as compressed, sealed and durable. {@code bytes} is its uncompressed size. */
   void adoptCompressed(long bytes) {
     markCompressed();
     seal();
@@ -282,7 +274,6 @@ final class LogFile {
     needsMarker = false;
   }
 
-  /** True once the file accepts no more appends. */
   boolean isSealed() {
     return sealed;
   }
@@ -318,7 +309,6 @@ final class LogFile {
     private boolean onDiskOnly;
     private boolean sidecarIsWrong; // the on-disk copy contains invalid entries
 
-    /** The position of a record in a log file, and its sequence number. */
     record Entry(long position, long sequenceNr) {}
 
     SparseIndex(int intervalBytes, long salt) {
@@ -368,16 +358,13 @@ final class LogFile {
       }
     }
 
-    /**
-     * True if the last entry is close to the end of the file: within four index intervals plus 4
-     * MiB.
-     */
+    /** Whether the index seems complete, because its last entry points near the end of the file. */
     synchronized boolean isComplete(long fileBytes) {
       long last = size == 0 ? HEADER_BYTES : positions[size - 1];
       return fileBytes - last <= 4L * intervalBytes + (1 << 22);
     }
 
-    /** Frees the memory of a complete file's entries, which are loaded again when needed. */
+    /** Frees the in-memory entries of a sealed file. They are reloaded from disk when needed. */
     synchronized void releaseMemory() {
       positions = new long[0];
       sequenceNrs = new long[0];
@@ -394,10 +381,7 @@ final class LogFile {
       return sidecarIsWrong || (flushed < size && positions[flushed] < durableEnd);
     }
 
-    /**
-     * Appends new entries to the index file on disk (the sidecar). Writes only the entries of
-     * fsynced records, so that the index never refers to a record that was lost in a crash.
-     */
+    /** Writes new index entries to disk, but only for fsynced records, which survive a crash. */
     synchronized void flush(Storage storage, Path sidecar, long durableEnd) throws IOException {
       if (onDiskOnly) {
         return;
@@ -426,11 +410,7 @@ final class LogFile {
       sidecarIsWrong = false;
     }
 
-    /**
-     * Reads the index file (the sidecar) up to its first invalid entry.
-     *
-     * @return false if the index file is missing or unusable
-     */
+    /** Reads the index file up to its first invalid entry. Returns false if it is unusable. */
     synchronized boolean load(Storage storage, Path sidecar) throws IOException {
       ByteBuffer bytes;
       try (Storage.File file = storage.open(sidecar)) {
@@ -449,7 +429,7 @@ final class LogFile {
         long sequenceNr = bytes.getLong();
         boolean ascending = size == 0 || position > positions[size - 1];
         if (bytes.getInt() != checksum(position, sequenceNr) || !ascending) {
-          // Keep the valid entries. The next flush rewrites the sidecar.
+          // Keep the valid entries. The next flush rewrites the index file.
           flushed = 0;
           return true;
         }

@@ -20,10 +20,7 @@ final class LogMarker {
 
   private LogMarker() {}
 
-  /**
-   * Whether a log uses markers. Only segments do, because other logs routinely delete their old
-   * files.
-   */
+  /** Whether a log uses markers. Only segments do, because other logs delete their old files. */
   static boolean isUsedBy(String persistenceId) {
     return persistenceId.startsWith("segment|");
   }
@@ -57,7 +54,6 @@ final class LogMarker {
         .toList();
   }
 
-  /** The path of the marker for the log file that starts at this sequence number. */
   static Path path(DataDirectory data, String persistenceId, long firstSequenceNr) {
     return LogFile.sibling(
         directory(data, persistenceId).resolve(LogFile.name(firstSequenceNr)), SUFFIX);

@@ -15,9 +15,9 @@ final class LogReader {
   private final long toSequenceNr;
   private LogFile file; // null until the file that contains nextSequenceNr has been located
   private long position;
-  private long lastSequenceNr; // of the last record before the position
+  private long lastSequenceNr; // belongs to the last record before position
   private long nextSequenceNr; // the lowest sequence number not read yet
-  private long missingTo; // last sequence number of any gap before the current file
+  private long missingTo; // the end of the gap in sequence numbers before the current file
   private boolean failsAtMissingFiles;
   private boolean done;
 
@@ -28,9 +28,7 @@ final class LogReader {
     this.toSequenceNr = toSequenceNr;
   }
 
-  /**
-   * Makes reads throw {@link MissingEventsException} when they reach events whose file is missing.
-   */
+  /** Makes reads throw {@link MissingEventsException} instead of skipping a missing file. */
   LogReader failingAtMissingFiles() {
     failsAtMissingFiles = true;
     return this;
@@ -40,7 +38,6 @@ final class LogReader {
     return log.persistenceId();
   }
 
-  /** The lowest sequence number not read yet. */
   long nextSequenceNr() {
     return nextSequenceNr;
   }
@@ -50,20 +47,16 @@ final class LogReader {
     return log.isClosed();
   }
 
-  /** True if no more records are needed, including records that have yet to be written. */
+  /** Whether the requested range has been read, or the sink wants no more records. */
   boolean isDone() {
     return done || nextSequenceNr > toSequenceNr;
   }
 
-  /**
-   * Passes about one chunk of records to the sink.
-   *
-   * @return false if everything committed so far has been read
-   */
+  /** Passes about one chunk of records to the sink. Returns false if there are no more for now. */
   boolean read(Sink sink) throws IOException {
     log.checkIsComplete();
     boolean hasMore = readChunk(sink);
-    log.checkIsComplete(); // damage found by this read must fail it, not end it
+    log.checkIsComplete(); // fails if this read found damage that a replica can repair
     return hasMore;
   }
 
@@ -86,7 +79,7 @@ final class LogReader {
         return read(view, sink);
       }
     } catch (NoSuchFileException e) {
-      // Deleted while it was being read: continue with the remaining files.
+      // The file was deleted during the read. If the deletion was intended, skip the file.
       if (log.isClosed() && !failsAtMissingFiles) {
         done = true;
         return false;
@@ -196,7 +189,7 @@ final class LogReader {
         return !isDone();
       }
       if (isNewest) {
-        if (failsAtItsEnd()) { // fail on the next call, after this chunk is delivered
+        if (failsAtItsEnd()) { // return this chunk now, and throw on the next call
           nextSequenceNr = Math.max(nextSequenceNr, view.highestSequenceNr() + 1);
         }
         return failsAtItsEnd();
@@ -257,7 +250,7 @@ final class LogReader {
     long from = scanner.lastSequenceNr() + 1;
     long next = scanner.peekSequenceNr();
     if (next == 0) {
-      // Damaged to the end of the file.
+      // The rest of the file is damaged.
       EventLog.View view = log.view();
       LogFile nextFile = view.after(file);
       next = nextFile == null ? view.highestSequenceNr() + 1 : nextFile.firstSequenceNr();
@@ -286,15 +279,15 @@ final class LogReader {
   private void report(RepairReport damage) throws IOException {
     log.checkIsComplete();
     context.repairs().add(damage);
-    log.checkIsComplete(); // now fails in a replicated store, which repairs the log
+    log.checkIsComplete(); // a replicated store throws until the log is repaired
   }
 
-  /** Receives the records from a {@link LogReader}. */
   interface Sink {
     /**
      * Receives one record.
      *
-     * @param body manifest, writer, adapter manifest, metadata, payload; valid during the call only
+     * @param body the record's manifest, writer ID, adapter manifest, metadata and payload. The
+     *     buffer is valid only during the call
      * @return false if no more records are wanted
      */
     boolean accept(LogRecord.Header header, ByteBuffer body);

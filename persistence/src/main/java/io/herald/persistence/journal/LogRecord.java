@@ -135,11 +135,7 @@ final class LogRecord {
     return header.recordBytes();
   }
 
-  /**
-   * Writes the record to a buffer in the on-disk format.
-   *
-   * @param remaining the number of records that follow in the same atomic write
-   */
+  /** Writes the record. {@code remaining} more records follow in the same atomic write. */
   void encode(ByteBuffer target, int remaining, long salt) {
     header.encode(target, remaining, salt);
     for (byte[] name : names) {
@@ -214,7 +210,6 @@ final class LogRecord {
       return bytes;
     }
 
-    /** Writes all records in the on-disk format, using the given salt. */
     void writeTo(WriteBuffer buffer, long salt) throws IOException {
       for (List<LogRecord> write : writes) {
         for (LogRecord record : write) {
@@ -241,15 +236,13 @@ final class LogRecord {
     static final int BODY_BYTES_MAX = 1 << 30;
     static final int NAME_BYTES_MAX = 0xFFFF;
 
-    /**
-     * The serializer ID of a filler, which is a record that replaces lost records. Readers skip it.
-     */
+    /** The serializer ID of a placeholder record that replaces lost records. Readers skip it. */
     static final int FILLER = Integer.MIN_VALUE;
 
     private static final int CHECKED_BYTES = 48;
     private static final byte VERSION = 1;
 
-    /** The header of a filler, whose body is all zeros. */
+    /** The header of a placeholder for lost records. Its body is all zeros. */
     static Header filler(long sequenceNr, long recordBytes) {
       int body = (int) recordBytes - BYTES;
       return new Header(
@@ -268,7 +261,6 @@ final class LogRecord {
       return BYTES + bodyBytes();
     }
 
-    /** Puts the 52 bytes at the target's position. */
     void encode(ByteBuffer target, long salt) {
       encode(target, remaining, salt);
     }
@@ -284,10 +276,7 @@ final class LogRecord {
       target.putInt(checksum(target, start, salt));
     }
 
-    /**
-     * Reads the header at an absolute index, or returns null if it is not intact. The source must
-     * contain {@link #BYTES} bytes starting at that index.
-     */
+    /** Reads the {@link #BYTES} bytes of a header at an absolute index; null if it is damaged. */
     static Header decode(ByteBuffer source, int at, long salt) {
       if (source.getInt(at) != MAGIC
           || source.get(at + 4) != VERSION
@@ -402,10 +391,7 @@ final class LogRecord {
       return new ByteBuffer[] {ByteBuffer.wrap(serializer.toBinary(payload))};
     }
 
-    /**
-     * Serializes an event's metadata: serializer ID (4 bytes), manifest length (2 bytes), manifest,
-     * content.
-     */
+    /** The layout: serializer ID (4 bytes), manifest length (2 bytes), manifest, content. */
     private byte[] metadata(Option<Object> metadata) {
       if (metadata.isEmpty()) {
         return NONE;
@@ -426,12 +412,11 @@ final class LogRecord {
       return text.isEmpty() ? NONE : text.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Creates a decoder, which is not thread-safe. */
     Decoder decoder() {
       return new Decoder();
     }
 
-    /** Decodes record bodies sequentially. */
+    /** Decodes record bodies. Not thread-safe: its accessors describe the last record decoded. */
     final class Decoder {
       private String writer = "";
       private String adapter = "";

@@ -31,7 +31,7 @@ record LogRecovery(
       return log;
     } catch (IOException e) {
       if (expected > 0) {
-        context.before().expect(persistenceId, expected); // undoes take(), for a retry
+        context.before().expect(persistenceId, expected); // a retry needs the value again
       }
       context.damaged().add(persistenceId, expected, FileErrors.describe(e));
       throw e;
@@ -80,10 +80,7 @@ record LogRecovery(
     }
   }
 
-  /**
-   * Whether the log's directory exists. Fails if the whole journal directory has been moved or
-   * unmounted, because the answer is unknown then.
-   */
+  /** Whether the log's directory exists. Fails if the whole journal directory is gone. */
   private boolean hasDirectory() throws IOException {
     if (FileStatus.exists(directory)) {
       return true;
@@ -161,7 +158,7 @@ record LogRecovery(
    */
   private final class TailRecovery {
     private final LogFile file;
-    private final List<RepairReport> damage = new ArrayList<>(); // since the last intact write
+    private final List<RepairReport> damage = new ArrayList<>(); // since the last good write
     private final List<RepairReport> isolated = new ArrayList<>();
 
     private long keptEnd;
@@ -172,10 +169,7 @@ record LogRecovery(
       this.file = file;
     }
 
-    /**
-     * Repairs the file and returns the highest sequence number that remains in it or in an earlier
-     * file.
-     */
+    /** Repairs the file and returns the highest sequence number that the log still has. */
     long recover() throws IOException {
       try (FileHandles.Lease lease = context.handles().open(file.path())) {
         Storage.File target = lease.file();
@@ -216,10 +210,7 @@ record LogRecovery(
       }
     }
 
-    /**
-     * Accepts a compressed file without scanning it. It cannot have a torn tail, so any damage in
-     * it is left for readers to report.
-     */
+    /** Accepts a compressed file without a scan, because it cannot end in an incomplete write. */
     private long adopt(CompressedFile compressed) {
       file.adoptCompressed(compressed.bytes());
       return compressed.summary().lastSequenceNr();
@@ -237,8 +228,8 @@ record LogRecovery(
       if (bytes > LogFile.HEADER_BYTES) {
         report(RepairReport.Kind.CORRUPT_FILE_HEADER, 0, LogFile.HEADER_BYTES, keptSequenceNr);
       } else {
-        // A file without records, even an empty one, is a torn write, because the header is
-        // written together with the first records.
+        // Report a file without records as an interrupted write, not as corruption, because the
+        // header is written together with the first records.
         report(RepairReport.Kind.TORN_TAIL, 0, bytes, 0);
       }
       var header = ByteBuffer.allocate(LogFile.HEADER_BYTES);
@@ -246,7 +237,7 @@ record LogRecovery(
       target.writeFully(header.flip(), 0);
     }
 
-    /** Skips the indexed part of the file and returns the highest sequence number in that part. */
+    /** Skips the indexed part of the file. Returns the last sequence number in the index, or 0. */
     private long startFromIndex(Storage.File target, long bytes) throws IOException {
       LogFile.SparseIndex index = file.index();
       if (!index.load(context.storage(), file.indexPath())) {

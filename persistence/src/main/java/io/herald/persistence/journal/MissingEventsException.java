@@ -2,9 +2,7 @@ package io.herald.persistence.journal;
 
 import java.io.IOException;
 
-/**
- * Thrown by the read journal for events that were stored, but are not in any of their log's files.
- */
+/** Thrown by the read journal for events that were stored, but whose log file is missing. */
 public final class MissingEventsException extends IOException {
   private static final long serialVersionUID = 1L;
 
@@ -15,7 +13,7 @@ public final class MissingEventsException extends IOException {
   private final long toSequenceNr;
 
   MissingEventsException(String persistenceId, long fromSequenceNr, long toSequenceNr) {
-    super("no file has event " + fromSequenceNr + " of " + persistenceId);
+    super("event " + fromSequenceNr + " of " + persistenceId + " is missing from its log files");
     this.fromSequenceNr = fromSequenceNr;
     this.toSequenceNr = toSequenceNr;
   }

@@ -9,6 +9,5 @@ import java.util.concurrent.CompletionStage;
  * unknown ID succeeds.
  */
 public interface PersistenceIdPurge {
-  /** Completes when none of the ID's data is readable. */
   CompletionStage<Done> purge(String persistenceId);
 }

@@ -29,9 +29,8 @@ public final class PrivateDirectory {
   private PrivateDirectory() {}
 
   /**
-   * Creates a directory that only this user can access. An existing world-accessible directory is
-   * restricted to its owner. A directory that is only group-accessible is assumed to be intentional
-   * and left unchanged. Anyone who can enter the directory can read files by guessing their names.
+   * Creates a directory that only this user can access. An existing directory is restricted only if
+   * all users can enter it, because group permissions are assumed to be intentional.
    */
   public static void create(Path directory) throws IOException {
     if (!FileStatus.isDirectory(directory)) {
@@ -45,14 +44,12 @@ public final class PrivateDirectory {
         Files.setPosixFilePermissions(directory, OWNER);
       } catch (IOException notOurs) {
         LOG.warn(
-            "{} is readable by all users on this machine, and its permissions could not"
-                + " be changed",
+            "{} is readable by all users on this machine, and its permissions could not be changed",
             directory);
       }
     }
   }
 
-  /** Fsyncs a directory. */
   public static void sync(Path directory) throws IOException {
     FileSupport.syncDirectory(directory);
   }

@@ -77,10 +77,7 @@ public final class RecordFollower {
     }
   }
 
-  /**
-   * Adds the newest intact snapshot to {@code found} and returns its sequence number; 0 if there is
-   * none.
-   */
+  /** Adds the newest intact snapshot to {@code found}. Returns its sequence number, or 0. */
   private long readSnapshot(List<Stored> found) throws IOException {
     for (SnapshotFiles.SnapshotName name : store.snapshots().find(persistenceId, any -> true)) {
       Optional<Stored> intact = store.snapshots().read(persistenceId, name, Stored::of);

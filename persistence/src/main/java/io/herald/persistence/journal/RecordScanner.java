@@ -14,7 +14,6 @@ final class RecordScanner {
     RECORD,
     /** No intact header; the damage extends to {@link #nextPosition()}. */
     DAMAGE,
-    /** The limit was reached. */
     END
   }
 
@@ -27,10 +26,7 @@ final class RecordScanner {
   private LogRecord.Header header;
   private int bodyAt;
 
-  /**
-   * @param lastSequenceNr the highest number before the start; records must be higher
-   * @param windowBytes size of one read
-   */
+  /** Creates a scanner that accepts only sequence numbers above {@code lastSequenceNr}. */
   RecordScanner(
       Storage.File file, long salt, long start, long limit, long lastSequenceNr, int windowBytes) {
     this.window = new ReadWindow(file, limit, windowBytes);
@@ -95,7 +91,7 @@ final class RecordScanner {
     return following == null ? 0 : following.sequenceNr();
   }
 
-  /** The header at a position, or null if it is not intact or its record is not plausible there. */
+  /** The header at a position; null if it is damaged, out of order or its record is cut off. */
   private LogRecord.Header headerAt(long at) throws IOException {
     int index = window.indexOf(at, LogRecord.Header.BYTES);
     if (index < 0) {
@@ -148,10 +144,7 @@ final class RecordScanner {
     private ByteBuffer window;
     private long start;
 
-    /**
-     * @param limit position in the file beyond which nothing is read
-     * @param windowBytes usual size of the window
-     */
+    /** Creates a window that reads about {@code windowBytes} at a time, up to {@code limit}. */
     ReadWindow(Storage.File file, long limit, int windowBytes) {
       this.file = file;
       this.limit = limit;

@@ -9,12 +9,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Describes damage that the store found and how it was repaired. Every repair produces a report and
- * a warning in the log.
+ * Describes damage that the store found and how it was repaired. Each report is also logged.
  *
- * @param kind what happened
- * @param persistenceId the persistence ID that the file belongs to
- * @param file the damaged file
  * @param position zero-based position of the first damaged byte
  * @param bytes length of the damaged region
  * @param fromSequenceNr first sequence number that may be lost, 0 if unknown
@@ -32,17 +28,12 @@ public record RepairReport(
   public enum Kind {
     /** The end of the newest file was incomplete, as after a crash, and was truncated. */
     TORN_TAIL,
-    /**
-     * A region inside a file is unreadable. It stays in place, and everything around it is read.
-     */
+    /** A region inside a file is unreadable. It stays in place, and readers skip it. */
     CORRUPT_RECORD,
-    /** Some or all files of a log are missing. */
     MISSING_FILE,
     /** A file is shorter than the data that was written to it. */
     MISSING_BYTES,
-    /**
-     * The header of a file or the index of a compressed file is damaged; records are still read.
-     */
+    /** A file header or a compressed file's index is damaged; the records are still read. */
     CORRUPT_FILE_HEADER,
     /** The deletion marker is unreadable, so deleted events whose file still exists reappear. */
     CORRUPT_DELETION_MARK,
@@ -50,9 +41,7 @@ public record RepairReport(
     CORRUPT_SNAPSHOT
   }
 
-  /**
-   * Reports missing files, which contained the events after {@code deletedTo} up to {@code last}.
-   */
+  /** Reports that the files with the events {@code deletedTo + 1} to {@code last} are missing. */
   static RepairReport missingFile(String persistenceId, Path directory, long deletedTo, long last) {
     Path file = directory.resolve(LogFile.name(deletedTo + 1));
     return new RepairReport(Kind.MISSING_FILE, persistenceId, file, 0, 0, deletedTo + 1, last);
@@ -61,7 +50,7 @@ public record RepairReport(
   /**
    * Reports the damaged region at a scanner's current position.
    *
-   * @param to the last sequence number that may be lost; 0 if only the first is affected
+   * @param to the last sequence number that may be lost; 0 if only {@code from} is affected
    */
   static RepairReport corruptRecord(
       String persistenceId, Path file, RecordScanner scanner, long from, long to) {
@@ -132,10 +121,7 @@ public record RepairReport(
       damaged.add(report.persistenceId(), report.toSequenceNr(), report.toString());
     }
 
-    /**
-     * Whether a missing file may have been deleted on purpose just before a crash; see {@link
-     * EmbeddedStore#reportDamage}.
-     */
+    /** Whether a missing file may have been deleted by a Raft entry that is yet to be replayed. */
     private boolean mayBeDeleted(RepairReport report) {
       return report.kind() == Kind.MISSING_FILE && damaged.isReplicated();
     }

@@ -26,7 +26,7 @@ public interface Replication {
   }
 
   /**
-   * All persistence IDs of the store, of which this node may have only some. Waits for other nodes.
+   * Lists the persistence IDs on all nodes. Blocks until the other nodes have responded.
    *
    * @param here lists the persistence IDs on this node
    */

@@ -34,7 +34,6 @@ public final class Restore {
     this.directory = directory;
   }
 
-  /** Receives the number of bytes read so far and the total. */
   public interface Progress {
     void read(long bytes, long total);
   }
@@ -43,11 +42,7 @@ public final class Restore {
     void take(String name, byte[] content) throws IOException;
   }
 
-  /**
-   * Copies an entire backup.
-   *
-   * @throws IOException with a message for the operator if the backup is damaged or incomplete
-   */
+  /** Copies a backup, and fails with a message for the operator if it is damaged or incomplete. */
   public static void copy(InputStream backup, OutputStream copy, Progress progress)
       throws IOException {
     read(
@@ -161,20 +156,7 @@ public final class Restore {
     var checked = new CheckedInputStream(backup, new CRC32C());
     var in = new DataInputStream(checked);
     try {
-      if (in.readLong() != Backup.MAGIC) {
-        throw new IOException("this is not a Herald backup");
-      }
-      int format = in.readInt();
-      if (format != DataDirectory.FORMAT) {
-        throw new IOException(
-            ("the backup has data format %d, but this release reads %d: use the release"
-                    + " that created it")
-                .formatted(format, DataDirectory.FORMAT));
-      }
-      long total = in.readLong();
-      if (total == Backup.FAILED) {
-        throw failed(in);
-      }
+      long total = readHeader(in);
       long bytes = 0;
       for (int name = in.readUnsignedShort(); name > 0; name = in.readUnsignedShort()) {
         if (name == (Backup.FAILED & 0xFFFF)) {
@@ -197,6 +179,24 @@ public final class Restore {
     } catch (EOFException truncated) {
       throw new IOException("the backup is incomplete: it is truncated", truncated);
     }
+  }
+
+  /** Checks the start of a backup and returns the total size of its files. */
+  private static long readHeader(DataInputStream in) throws IOException {
+    if (in.readLong() != Backup.MAGIC) {
+      throw new IOException("this is not a Herald backup");
+    }
+    int format = in.readInt();
+    if (format != DataDirectory.FORMAT) {
+      throw new IOException(
+          "the backup has data format %d, but this release reads %d: use the release that created it"
+              .formatted(format, DataDirectory.FORMAT));
+    }
+    long total = in.readLong();
+    if (total == Backup.FAILED) {
+      throw failed(in);
+    }
+    return total;
   }
 
   private static IOException failed(InputStream reason) throws IOException {

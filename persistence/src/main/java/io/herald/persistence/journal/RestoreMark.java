@@ -35,7 +35,7 @@ public final class RestoreMark {
     try {
       long marked = Files.getLastModifiedTime(file).toMillis();
       long now = NodeClock.millis();
-      if (NodeClock.isFuture(marked, now)) { // a future time would make new topics look restored
+      if (NodeClock.isFuture(marked, now)) { // a future time would make new topics seem restored
         Files.setLastModifiedTime(file, FileTime.fromMillis(now));
         return now;
       }

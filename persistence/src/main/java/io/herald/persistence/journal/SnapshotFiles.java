@@ -24,10 +24,7 @@ final class SnapshotFiles {
   private static final String SUFFIX = ".snap";
   private static final int STRIPES = 64;
 
-  /**
-   * The number of snapshots kept per persistence ID. An older snapshot is read only if all newer
-   * ones are damaged.
-   */
+  /** The snapshots kept per persistence ID. An older one is read only if all newer are damaged. */
   static final int KEPT_MAX = 8;
 
   private final DataDirectory data;
@@ -70,7 +67,6 @@ final class SnapshotFiles {
     return data.snapshots().resolve(EscapedName.of(persistenceId));
   }
 
-  /** Runs a task with exclusive access to the snapshots of a persistence ID. */
   void exclusively(String persistenceId, EventLog.FileTask work) throws IOException {
     synchronized (stripe(persistenceId)) {
       work.run();
@@ -81,10 +77,7 @@ final class SnapshotFiles {
     return stripes[Math.floorMod(persistenceId.hashCode(), STRIPES)];
   }
 
-  /**
-   * Writes a snapshot, replacing any with the same sequence number, and deletes the oldest
-   * snapshots. Durable on return.
-   */
+  /** Durably writes a snapshot. Deletes any with the same sequence number, and the oldest ones. */
   void save(String persistenceId, LogRecord record, long timestamp) throws IOException {
     synchronized (stripe(persistenceId)) {
       Path directory = directory(persistenceId);
@@ -162,7 +155,6 @@ final class SnapshotFiles {
     return isIntact ? Optional.of(scanner) : Optional.empty();
   }
 
-  /** Creates the report for a damaged snapshot file of the given size. */
   static RepairReport corrupt(String persistenceId, SnapshotName name, long bytes) {
     long lost = name.sequenceNr();
     return new RepairReport(

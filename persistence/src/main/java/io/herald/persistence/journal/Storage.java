@@ -34,11 +34,7 @@ interface Storage {
    */
   File create(Path path) throws IOException;
 
-  /**
-   * Creates a file for events.
-   *
-   * @throws FileAlreadyExistsException if it exists, in which case it is unchanged
-   */
+  /** Creates a file for events, or throws {@link FileAlreadyExistsException} if it exists. */
   default File createNew(Path path) throws IOException {
     if (FileStatus.exists(path)) {
       throw new FileAlreadyExistsException(path.toString());
@@ -57,7 +53,6 @@ interface Storage {
     return null;
   }
 
-  /** Fsyncs a directory. */
   void syncDirectory(Path directory) throws IOException;
 
   /** Replaces a file atomically. The replacement is durable once the directory has been fsynced. */
@@ -145,7 +140,6 @@ interface Storage {
       return this;
     }
 
-    /** Starts a checksum of the following bytes. */
     void startChecksum() {
       checksum.reset();
       checkedTo = buffer.position();
@@ -165,10 +159,7 @@ interface Storage {
       }
     }
 
-    /**
-     * Returns the underlying buffer with at least this many bytes free, flushing it if necessary.
-     * The count must be less than {@link #BYTES}.
-     */
+    /** Returns the buffer with this many bytes free (up to {@link #BYTES}), flushing if needed. */
     ByteBuffer room(int bytes) throws IOException {
       if (buffer.remaining() < bytes) {
         flush();
@@ -182,7 +173,6 @@ interface Storage {
       }
     }
 
-    /** Appends all remaining bytes of the source. */
     void put(ByteBuffer source) throws IOException {
       if (source.isDirect() && source.remaining() >= BYTES) {
         flush();
@@ -219,7 +209,6 @@ interface Storage {
     }
   }
 
-  /** The real disk, accessed through {@link FileChannel}. */
   static final class Disk implements Storage {
     /**
      * The file systems on which memory mapping is safe, because they overwrite data in place.
@@ -262,7 +251,6 @@ interface Storage {
       PrivateDirectory.sync(directory);
     }
 
-    /** Opens an existing file for reading only. */
     static File openToRead(Path path) throws IOException {
       return channel(path, READ);
     }
@@ -310,10 +298,7 @@ interface Storage {
    * a mapped write would raise a signal. One thread writes at a time.
    */
   static final class MappedFile implements File {
-    /**
-     * The largest write that goes through the mapping: two pages. Above this size, a system call is
-     * cheaper than the page faults.
-     */
+    /** The largest write to mapped memory. For larger writes, a system call is faster. */
     private static final int COPIED_BYTES_MAX = 8192;
 
     private final File file;
@@ -370,7 +355,6 @@ interface Storage {
     }
   }
 
-  /** The real disk, read-only. */
   static final class ReadOnlyDisk implements Storage {
     @Override
     public File open(Path path) throws IOException {

@@ -15,14 +15,12 @@ import java.util.function.Function;
  * all later changes are replayed too.
  *
  * <pre>
- *  0  kind      1  0 to 4
- *  1  ID bytes  2
- *  3  persistence ID, and then for
- *     WRITE             the events as in a log file ({@link LogRecord}) whose salt is 0
- *     SAVE_SNAPSHOT     its time 8, and the snapshot like an event
- *     DELETE_SNAPSHOTS  highest sequence number, latest time, lowest number, earliest time, 8 each
- *     DELETE_EVENTS     highest sequence number 8
- *     PURGE             nothing
+ * kind (1 byte), length of the persistence ID (2 bytes), persistence ID, and then by kind:
+ *   WRITE             the events, as in a log file ({@link LogRecord}) with a salt of 0
+ *   SAVE_SNAPSHOT     timestamp (8 bytes), then the snapshot, encoded like an event
+ *   DELETE_SNAPSHOTS  max sequence number, max time, min sequence number, min time (8 bytes each)
+ *   DELETE_EVENTS     max sequence number (8 bytes)
+ *   PURGE             nothing
  * </pre>
  */
 public final class StoreChange {
@@ -162,7 +160,6 @@ public final class StoreChange {
     return id(change.duplicate().position(change.position() + 1));
   }
 
-  /** Whether a change deletes all data of a persistence ID. */
   public static boolean isPurge(ByteBuffer change) {
     return change.get(change.position()) == PURGE;
   }

@@ -22,7 +22,7 @@ public final class StoreCheck {
   private final DataDirectory data;
   private final Consumer<RepairReport> damaged;
   private final Contents contents;
-  private final Set<String> found = new HashSet<>(); // logs with events, and those reported missing
+  private final Set<String> found = new HashSet<>(); // logs that exist or were reported missing
   private long logs;
   private long files;
   private long records;
@@ -60,7 +60,6 @@ public final class StoreCheck {
     /** Whether to read the events of this persistence ID. */
     boolean wants(String persistenceId);
 
-    /** Receives a snapshot or an event. */
     void read(String persistenceId, long sequenceNr, String manifest, byte[] payload);
 
     /** The persistence IDs that should have a log but do not. */
@@ -74,10 +73,8 @@ public final class StoreCheck {
   }
 
   /**
-   * Runs the check.
+   * Runs the check, and passes each damaged region to {@code damaged} as it is found.
    *
-   * @param damaged receives each damaged region as it is found
-   * @param contents determines which logs must exist
    * @throws DataDirectoryException if a node is using the directory
    * @throws IOException if there is no data directory, or it cannot be read
    */
@@ -88,9 +85,7 @@ public final class StoreCheck {
     }
   }
 
-  /**
-   * Reads only the logs that {@code contents} wants, and ignores damage. Throws like {@link #run}.
-   */
+  /** Like {@link #run}, but reads only the logs that {@code contents} wants, and ignores damage. */
   public static void read(Path directory, Contents contents) throws IOException {
     try (DataDirectory data = DataDirectory.openToRead(directory)) {
       var unused = new StoreCheck(data, damage -> {}, contents).check(contents::wants);
@@ -184,10 +179,7 @@ public final class StoreCheck {
     }
   }
 
-  /**
-   * Reads all records of one log and reports damage in the same way as recovery and readers do, but
-   * repairs nothing.
-   */
+  /** Reads all records of one log and reports damage as recovery would, but repairs nothing. */
   private final class LogCheck {
     private static final int WINDOW_BYTES = 1 << 20;
 
@@ -234,11 +226,7 @@ public final class StoreCheck {
       return new LogFile(persistenceId, directory, first, INDEX_INTERVAL_BYTES);
     }
 
-    /**
-     * Reads one file.
-     *
-     * @param nextFirst the first sequence number of the next file; 0 = there is none
-     */
+    /** Checks one file. {@code nextFirst} is the next file's first sequence number, or 0. */
     private void check(LogFile file, long nextFirst) throws IOException {
       try (Storage.File source = CompressedFile.original(storage.open(file.path()))) {
         long size = source.bytes();
@@ -265,7 +253,7 @@ public final class StoreCheck {
         report(RepairReport.corruptIndex(persistenceId, file.path()));
       }
       long next = nextFirst == 0 ? source.summary().lastSequenceNr() + 1 : nextFirst;
-      scan(file, source, source.bytes(), next); // next is never 0, so no torn tail is reported
+      scan(file, source, source.bytes(), next); // next > 0 skips the check for a torn tail
     }
 
     private void scan(LogFile file, Storage.File source, long size, long nextFirst)
@@ -310,10 +298,7 @@ public final class StoreCheck {
       }
     }
 
-    /**
-     * Reports the bytes after the last complete write in the newest file, which the next startup
-     * would truncate.
-     */
+    /** Reports an incomplete write or missing records at the end of the newest file. */
     private void endOfLog(LogFile file, long size, long keptEnd, long keptSequenceNr, long last)
         throws IOException {
       if (size > keptEnd) {

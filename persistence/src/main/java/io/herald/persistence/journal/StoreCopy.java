@@ -23,8 +23,7 @@ import java.util.stream.Stream;
  */
 public final class StoreCopy {
   /**
-   * The size limit of the first page of a transfer to another replica. Changes are never split, so
-   * the last change in a page may exceed the limit.
+   * The target size of the first page sent to another replica. A page may exceed it by one change.
    */
   public static final int PAGE_BYTES = 2 << 20;
 
@@ -47,7 +46,6 @@ public final class StoreCopy {
       long deletedTo,
       long fingerprint,
       List<Snapshot> snapshots) {
-    /** The position of a replica that lacks the log. */
     public static Position empty(String persistenceId) {
       return new Position(persistenceId, 0, 0, 0, List.of());
     }
@@ -95,12 +93,10 @@ public final class StoreCopy {
     this.pageBytes = pageBytes;
   }
 
-  /** The size of the given logs before compression, in bytes. */
   public static long originalBytes(EmbeddedStore store, Collection<String> ids) {
     return sizes(store, ids).mapToLong(LogCompression.Size::originalBytes).sum();
   }
 
-  /** The size of the given logs on disk, in bytes. */
   public static long diskBytes(EmbeddedStore store, Collection<String> ids) {
     return sizes(store, ids).mapToLong(LogCompression.Size::bytes).sum();
   }
@@ -109,11 +105,7 @@ public final class StoreCopy {
     return ids.stream().flatMap(id -> store.compression().currentSize(id).stream());
   }
 
-  /**
-   * Returns a store's position in a log.
-   *
-   * @throws IOException if the log is damaged
-   */
+  /** The local replica's position in a log. Fails if the log is damaged. */
   public static Position position(EmbeddedStore store, String id) throws IOException {
     EventLog log = open(store, id);
     EventLog.View view = log.view();
@@ -128,7 +120,8 @@ public final class StoreCopy {
   /**
    * Reads about {@code pageBytes}, which must be positive, of the data that a replica is missing.
    *
-   * @param takesFiles whether the page ends with an offer when it reaches a compressed file
+   * @param takesFiles whether the replica accepts whole compressed files. If so, the page ends
+   *     before the first such file, and describes that file for a separate download
    * @throws IOException if one of the logs is damaged in this store
    */
   public static Page read(
@@ -142,8 +135,8 @@ public final class StoreCopy {
    * Reads up to {@code pageBytes} of the compressed file that a {@link FileOffer} describes. The
    * receiving node must verify the file's checksums.
    *
-   * @param first the offer's first sequence number; {@code end} also comes from the offer
-   * @return no bytes if the file has been deleted since the offer
+   * @param first the file's first sequence number. Take it and {@code end} from the FileOffer
+   * @return an empty buffer if the file has been deleted in the meantime
    */
   public static ByteBuffer readFile(
       EmbeddedStore store, long first, Position end, long offset, int pageBytes)
@@ -217,7 +210,7 @@ public final class StoreCopy {
           ? Optional.of(compressed.summary())
           : Optional.empty();
     } catch (IOException deletedOrDamaged) {
-      return Optional.empty(); // reading its events will show whether it is deleted or damaged
+      return Optional.empty(); // the caller then reads the file's events, which reports any error
     }
   }
 
@@ -231,9 +224,9 @@ public final class StoreCopy {
 
   /**
    * Whether the other replica's log is a prefix of the local log. Events that were deleted locally
-   * are not compared, because the other replica will delete them too. If the other replica has
-   * deleted more events than the local log, the result is false: it has replayed a deletion that
-   * was meant for an earlier, purged log with the same ID.
+   * are not compared, because the other replica will delete them too. Returns false if the other
+   * replica has deleted more events than this store. In that case, it has replayed a deletion that
+   * was meant for an earlier log with the same ID.
    */
   private static boolean isPrefix(Position theirs, EventLog log) throws IOException {
     long deletedTo = log.view().deletedTo();
@@ -273,10 +266,7 @@ public final class StoreCopy {
     bytes += change.remaining();
   }
 
-  /**
-   * Adds changes to the page that make the other replica's snapshots match the local ones: first
-   * saves for the snapshots that it lacks, then deletions for those that no longer exist here.
-   */
+  /** Adds the changes that make the other replica's snapshots match the local ones. */
   private Position addSnapshots(Position theirs) throws IOException {
     String id = theirs.persistenceId();
     List<Snapshot> there = new ArrayList<>(theirs.snapshots());
@@ -317,9 +307,9 @@ public final class StoreCopy {
     long deletedTo = log.view().deletedTo();
     var events = new Events(theirs);
     if (theirs.highest() < deletedTo) {
-      // The other replica lacks events that are already deleted here. Send a placeholder record
-      // (a filler) instead, so that it does not reuse their sequence numbers. The filler joins the
-      // next events' atomic write, because the deletion may have removed the start of that write.
+      // The other replica lacks events that are already deleted here. Send a placeholder
+      // record, so that the replica does not reuse their sequence numbers. The placeholder
+      // joins the next atomic write, because that write may begin with deleted events.
       events.write.add(filler(deletedTo));
     }
     var reader = new LogReader(log, theirs.highest() + 1, to);
@@ -373,9 +363,7 @@ public final class StoreCopy {
         sequenceNr, 0, 0, LogRecord.Header.FILLER, names, new ByteBuffer[] {ByteBuffer.wrap(none)});
   }
 
-  /**
-   * Converts a stored record to a LogRecord. Copies the body, because the reader reuses its buffer.
-   */
+  /** Copies a stored record, because the reader reuses its buffer. */
   private static LogRecord event(LogRecord.Header header, ByteBuffer body) {
     var record = ByteBuffer.allocate(header.recordBytes());
     header.encode(record, 0);

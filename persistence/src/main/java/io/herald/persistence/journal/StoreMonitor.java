@@ -27,18 +27,12 @@ import org.slf4j.LoggerFactory;
 final class StoreMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StoreMonitor.class);
 
-  /**
-   * A disk operation that takes this long counts as a stall. A disk that is merely busy responds
-   * sooner.
-   */
+  /** A disk operation that takes this long counts as a stall; a busy disk responds sooner. */
   private static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
   private static final Duration STALL_LOG_INTERVAL = Duration.ofMinutes(1);
 
-  /**
-   * Rate-limits the log: on a full disk, thousands of writes fail per second, interspersed with
-   * some that succeed.
-   */
+  /** Limits how often failed writes are logged; thousands fail per second on a full disk. */
   private static final Duration FAILURE_LOG_INTERVAL = Duration.ofSeconds(10);
 
   private record Operation(String name, Path path, long begun) {}
@@ -97,7 +91,7 @@ final class StoreMonitor implements AutoCloseable {
     if (failureLog.allows(failedNanos)) {
       isFailing = true;
       log.error(
-          "The store cannot write: {} failed: {}; rejecting publishes until a write" + " succeeds",
+          "The store cannot write: {} failed: {}; rejecting publishes until a write succeeds",
           operation,
           FileErrors.describe(cause));
       log.debug("Stack trace of the failed write", cause);
@@ -106,17 +100,12 @@ final class StoreMonitor implements AutoCloseable {
     lastWrite = new StoreHealth(false, operation + ": " + FileErrors.describe(cause), since);
   }
 
-  /** Describes the stalled operation; empty if the disk is responding. */
   Optional<String> stall() {
     return Optional.ofNullable(stalled)
         .map(operation -> describe(operation, NodeClock.monotonicNanos()));
   }
 
-  /**
-   * Checks for operations that take too long, and whether writes have stopped failing.
-   *
-   * @param now {@code NodeClock.monotonicNanos()}
-   */
+  /** Detects a stalled disk, and logs when it recovers. {@code now} is in monotonic nanoseconds. */
   synchronized void check(long now) {
     if (isFailing && lastWrite.isHealthy() && now - failedNanos >= FAILURE_LOG_INTERVAL.toNanos()) {
       isFailing = false;
@@ -126,7 +115,7 @@ final class StoreMonitor implements AutoCloseable {
     Operation before = stalled;
     Operation oldest =
         running.values().stream()
-            .filter(seen::contains) // in two checks, so a JVM pause is not a stall
+            .filter(seen::contains) // must span two checks, to rule out a GC pause
             .filter(operation -> now - operation.begun() >= STALL_THRESHOLD.toNanos())
             .max(Comparator.comparingLong(operation -> now - operation.begun()))
             .orElse(null);
@@ -137,7 +126,7 @@ final class StoreMonitor implements AutoCloseable {
     }
     if (oldest != null && stallLog.allows(now)) {
       log.warn(
-          "{}; publishes are not acknowledged until it recovers. Check the disk that" + " holds {}",
+          "{}; publishes are not acknowledged until it recovers. Check the disk that contains {}",
           describe(oldest, now),
           directory);
     } else if (oldest == null && before != null) {

@@ -9,10 +9,7 @@ import java.nio.ByteBuffer;
  * damage, and it reads nothing beyond the current record.
  */
 final class StrictRecords {
-  /**
-   * The size limit of one read, because the JDK fills a heap buffer through a native buffer as
-   * large as the read.
-   */
+  /** Limits one read, because the JDK allocates a native buffer as large as the read. */
   private static final int STEP_BYTES = 256 * 1024;
 
   private final Storage.File file;
@@ -29,7 +26,6 @@ final class StrictRecords {
     this.limit = limit;
   }
 
-  /** Where the next record starts. */
   long position() {
     return position;
   }

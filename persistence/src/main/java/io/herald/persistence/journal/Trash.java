@@ -87,9 +87,8 @@ record Trash(
     boolean hasAllEvents =
         FileStatus.exists(journal) && !FileStatus.exists(journal.resolve(DeletionMark.FILE));
     if (hasAllEvents && FileStatus.exists(snapshots)) {
-      // The log still has all its events, so it stays valid without its snapshots. Delete them
-      // first: the one remaining directory can then be removed atomically without writing an
-      // intent file, which would fail on a full disk.
+      // The log has all its events, so it does not need its snapshots. Delete them first. One
+      // atomic rename then removes the log, which needs no new file and works on a full disk.
       PrivateDirectory.delete(snapshots);
       storage.syncDirectory(data.snapshots());
     }
@@ -121,9 +120,8 @@ record Trash(
   }
 
   /**
-   * Rolls back a failed purge by moving the log's directories back from the trash. Also deletes the
-   * intent file that records the purge. Otherwise the next startup would complete the purge and
-   * delete data written in the meantime.
+   * Rolls back a failed purge: deletes the file that announces it, and moves the directories back.
+   * Otherwise the next startup would complete the purge and delete data written in the meantime.
    */
   private void undo(Path entry, String name, IOException cause) {
     try {

@@ -17,7 +17,6 @@ final class WriteBurst {
   private long measuredNanos;
   private volatile long endNanos;
 
-  /** Creates a detector that reads this monotonic clock. */
   WriteBurst(LongSupplier nanos) {
     this.nanos = nanos;
     this.measuredNanos = nanos.getAsLong();
@@ -40,7 +39,7 @@ final class WriteBurst {
     }
   }
 
-  /** How long the burst lasts if nothing more is written: up to a second, or 0 if there is none. */
+  /** The time until the burst ends if writes stop now: at most a second, and 0 outside a burst. */
   long remainingNanos() {
     return Math.max(0, endNanos - nanos.getAsLong());
   }

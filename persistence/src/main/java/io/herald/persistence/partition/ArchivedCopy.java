@@ -27,9 +27,9 @@ public record ArchivedCopy(
   public static final ArchivedCopy NONE = new ArchivedCopy(0, 0, 0, false, 0);
 
   /**
-   * What cannot be read from an object.
+   * The part of a segment that cannot be read.
    *
-   * @param events sequence numbers; the last range is open-ended if the end of the object is lost
+   * @param events sequence numbers; the last range is open-ended if the end of the segment is lost
    * @param offsets the offsets of the messages in these events
    */
   public record Loss(OffsetRanges events, OffsetRanges offsets) {
@@ -69,7 +69,6 @@ public record ArchivedCopy(
     }
   }
 
-  /** An intact object. */
   public ArchivedCopy(long owner, long attempt, long bytes, boolean isEvicted, int archiveId) {
     this(owner, attempt, bytes, isEvicted, archiveId, Loss.NONE);
   }
@@ -82,10 +81,7 @@ public record ArchivedCopy(
     return new ArchivedCopy(owner, attempt, bytes, isEvicted, archiveId, loss.plus(more));
   }
 
-  /**
-   * Returns this record with the location and size of another archive object. The eviction flag and
-   * the recorded loss are unchanged.
-   */
+  /** Returns a copy that refers to another archive object, with the same isEvicted and loss. */
   public ArchivedCopy movedTo(ArchivedCopy object) {
     return new ArchivedCopy(
         object.owner, object.attempt, object.bytes, isEvicted, object.archiveId, loss);

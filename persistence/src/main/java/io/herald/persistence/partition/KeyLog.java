@@ -104,7 +104,6 @@ public final class KeyLog {
     return new KeyLog(target, begin, end + 1);
   }
 
-  /** Concatenates this log and a later one. */
   public KeyLog and(KeyLog later) {
     if (size() == 0) {
       return later;

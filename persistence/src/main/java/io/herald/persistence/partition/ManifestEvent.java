@@ -2,10 +2,7 @@ package io.herald.persistence.partition;
 
 import io.herald.protocol.name.ChannelName;
 
-/**
- * A change to a partition's segments, channels or deduplication keys; applied by {@link
- * ManifestState#apply}.
- */
+/** A change to a partition's segments, channels or keys; see {@link ManifestState#apply}. */
 public sealed interface ManifestEvent {
 
   /** The partition was created; its first message will have {@code firstOffset}. */
@@ -25,10 +22,7 @@ public sealed interface ManifestEvent {
   record SegmentSealed(long endOffset, long bytes, long sealedAtMillis, OffsetIndex index)
       implements ManifestEvent {}
 
-  /**
-   * Stores the unexpired deduplication keys of all messages in sealed segments. Each such event
-   * replaces the previously stored keys.
-   */
+  /** Replaces the stored deduplication keys with the unexpired keys of all sealed segments. */
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
 
   /**
@@ -102,27 +96,23 @@ public sealed interface ManifestEvent {
   /** A channel was deleted; {@code revision} is as in {@link ChannelOpened}. */
   record ChannelClosed(ChannelName channel, long revision) implements ManifestEvent {
     /**
-     * The second event for a deleted channel, written once its cursor and trace events have been
-     * deleted too.
+     * Creates the event that records that a deleted channel's cursor and traces have been removed.
      */
     public static ChannelClosed purged(ChannelName channel) {
       return new ChannelClosed(channel, 0);
     }
   }
 
-  /**
-   * Messages starting at {@code offset} are withheld from channels, because the topic is paused or
-   * has no channels.
-   */
+  /** Messages from {@code offset} on are held, because the topic is paused or has no channel. */
   record MessagesHeld(long offset) implements ManifestEvent {}
 
   /**
-   * The topic's {@code compression} setting changed. It is repeated here for the partition's
-   * replicas, which may not have a replica of the topic.
+   * The topic's {@code compression} setting changed. The manifest stores a copy of the setting,
+   * because a node may have a replica of the partition but not of the topic's settings.
    */
   record CompressionChanged(boolean isUncompressed) implements ManifestEvent {}
 
-  /** Messages are passed to the channels as they arrive. */
+  /** The partition no longer withholds messages: channels receive them as they arrive. */
   enum MessagesReleased implements ManifestEvent {
     INSTANCE
   }

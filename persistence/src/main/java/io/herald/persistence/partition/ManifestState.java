@@ -19,6 +19,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -75,16 +76,14 @@ public record ManifestState(
    */
   private static final int FULLY_INDEXED_SEGMENTS = 1024;
 
-  /**
-   * The number of message bytes between two entries in the coarse offset index of an old segment.
-   */
+  /** The number of message bytes between two entries in the offset index of an old segment. */
   private static final long COARSE_INDEX_BYTES = 8L << 20;
 
   public boolean exists() {
     return firstOffset >= 0;
   }
 
-  /** The active segment, or null. */
+  /** The segment that is being written, or null. */
   public Segment openSegment() {
     Segment last = segments.isEmpty() ? null : segments.get(segments.size() - 1);
     return last != null && last.isOpen() ? last : null;
@@ -99,12 +98,12 @@ public record ManifestState(
     return replaced.stream().anyMatch(Segment::isOpen);
   }
 
-  /** The total size of the frames in sealed segments. */
+  /** The total size of the messages in sealed segments, including their frame headers. */
   public long sealedBytes() {
     return segments.stream().mapToLong(Segment::bytes).sum();
   }
 
-  /** The offsets in these segments that an operator has declared lost. */
+  /** The offsets that an operator has declared lost, across all of the partition's segments. */
   public OffsetRanges lostOffsets() {
     OffsetRanges lost = OffsetRanges.EMPTY;
     for (Segment each : segments) {
@@ -120,7 +119,7 @@ public record ManifestState(
     return position < segments.size() ? segments.get(position) : null;
   }
 
-  /** The current state of a segment with messages; null if it has been deleted or replaced. */
+  /** Looks up a non-empty segment; returns null if it has been deleted or replaced. */
   public Segment find(long number, long baseOffset) {
     Segment found = segmentFor(baseOffset);
     return found != null && found.number() == number ? found : null;
@@ -142,75 +141,59 @@ public record ManifestState(
 
   public ManifestState apply(ManifestEvent event) {
     if (event instanceof PartitionCreated created) {
-      long first = created.firstOffset();
-      return new ManifestState(
-          first,
-          segments,
-          channels,
-          first,
-          keys,
-          droppedTo,
-          replaced,
-          everSealedBytes,
-          restores,
-          revision,
-          isUncompressed,
-          closed);
+      return with(next -> next.firstOffset = created.firstOffset())
+          .with(next -> next.heldFrom = created.firstOffset());
     }
     if (event instanceof ManifestEvent.PartitionRestored restored) {
-      Restores all = restores.with(restored);
-      return new ManifestState(
-          firstOffset,
-          segments,
-          channels,
-          heldFrom,
-          keys,
-          droppedTo,
-          replaced,
-          everSealedBytes,
-          all,
-          0, // reset the revision: the restored topic may have an older one
-          isUncompressed,
-          closed);
+      // Reset the topic revision, because the restored topic may be at an earlier one.
+      return with(next -> next.revision = 0).with(next -> next.restores = restores.with(restored));
     }
+    if (event instanceof PublishKeysKept kept) {
+      return with(next -> next.keys = kept.keys());
+    }
+    if (event instanceof ChannelOpened opened) {
+      return channelOpened(opened);
+    }
+    if (event instanceof ChannelClosed closing) {
+      return channelClosed(closing);
+    }
+    if (event instanceof MessagesHeld held) {
+      return with(next -> next.heldFrom = held.offset());
+    }
+    if (event == MessagesReleased.INSTANCE) {
+      return with(next -> next.heldFrom = -1);
+    }
+    if (event instanceof MessagesDropped dropped) {
+      return with(next -> next.droppedTo = Math.max(droppedTo, dropped.upTo()));
+    }
+    if (event instanceof ManifestEvent.CompressionChanged changed) {
+      return with(next -> next.isUncompressed = changed.isUncompressed());
+    }
+    return applyToSegments(event);
+  }
+
+  private ManifestState applyToSegments(ManifestEvent event) {
     if (event instanceof SegmentOpened opened) {
       List<Segment> more = new ArrayList<>(segments);
       more.add(Segment.open(opened.segment(), opened.baseOffset()));
       return withSegments(more);
     }
     if (event instanceof SegmentSealed sealed) {
-      return new ManifestState(
-          firstOffset,
-          List.copyOf(sealed(sealed)),
-          channels,
-          heldFrom,
-          keys,
-          droppedTo,
-          replaced,
-          everSealedBytes + sealed.bytes(),
-          restores,
-          revision,
-          isUncompressed,
-          closed);
-    }
-    if (event instanceof PublishKeysKept kept) {
-      return new ManifestState(
-          firstOffset,
-          segments,
-          channels,
-          heldFrom,
-          kept.keys(),
-          droppedTo,
-          replaced,
-          everSealedBytes,
-          restores,
-          revision,
-          isUncompressed,
-          closed);
+      return withSegments(sealed(sealed)).with(next -> next.everSealedBytes += sealed.bytes());
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
     }
+    if (event instanceof CarryOverStarted started) {
+      return carryOverStarted(started.segment());
+    }
+    if (event instanceof SegmentsCarriedOver carried) {
+      return carriedOver(carried);
+    }
+    return applyToArchivedCopy(event);
+  }
+
+  private ManifestState applyToArchivedCopy(ManifestEvent event) {
     if (event instanceof ManifestEvent.SegmentArchived archived) {
       return withCopy(archived.segment(), archived.baseOffset(), old -> archived.copy());
     }
@@ -229,72 +212,15 @@ public record ManifestState(
           lost.baseOffset(),
           old -> old.attempt() == lost.attempt() ? old.withLoss(lost.loss()) : old);
     }
-    if (event instanceof CarryOverStarted started) {
-      return carryOverStarted(started.segment());
-    }
-    if (event instanceof SegmentsCarriedOver carried) {
-      return carriedOver(carried);
-    }
-    if (event instanceof ChannelOpened opened) {
-      Map<ChannelName, Long> more = new TreeMap<>(channels);
-      more.put(opened.channel(), opened.startOffset());
-      Map<ChannelName, Long> stillClosed = new TreeMap<>(closed);
-      stillClosed.remove(opened.channel()); // a channel reopens only after its old data is purged
-      return withChannels(more, stillClosed, Math.max(revision, opened.revision()));
-    }
-    if (event instanceof ChannelClosed closing) {
-      return channelClosed(closing);
-    }
-    if (event instanceof MessagesHeld held) {
-      return new ManifestState(
-          firstOffset,
-          segments,
-          channels,
-          held.offset(),
-          keys,
-          droppedTo,
-          replaced,
-          everSealedBytes,
-          restores,
-          revision,
-          isUncompressed,
-          closed);
-    }
-    if (event == MessagesReleased.INSTANCE) {
-      return new ManifestState(
-          firstOffset,
-          segments,
-          channels,
-          -1,
-          keys,
-          droppedTo,
-          replaced,
-          everSealedBytes,
-          restores,
-          revision,
-          isUncompressed,
-          closed);
-    }
-    if (event instanceof MessagesDropped dropped) {
-      long upTo = Math.max(droppedTo, dropped.upTo());
-      return new ManifestState(
-          firstOffset,
-          segments,
-          channels,
-          heldFrom,
-          keys,
-          upTo,
-          replaced,
-          everSealedBytes,
-          restores,
-          revision,
-          isUncompressed,
-          closed);
-    }
-    if (event instanceof ManifestEvent.CompressionChanged changed) {
-      return withCompression(changed);
-    }
     throw new AssertionError("unhandled " + event);
+  }
+
+  private ManifestState channelOpened(ChannelOpened event) {
+    Map<ChannelName, Long> more = new TreeMap<>(channels);
+    more.put(event.channel(), event.startOffset());
+    Map<ChannelName, Long> stillClosed = new TreeMap<>(closed);
+    stillClosed.remove(event.channel()); // a channel reopens only after its old data is purged
+    return withChannels(more, stillClosed, Math.max(revision, event.revision()));
   }
 
   private ManifestState channelClosed(ChannelClosed event) {
@@ -307,22 +233,6 @@ public record ManifestState(
       nowClosed.remove(event.channel());
     }
     return withChannels(fewer, nowClosed, Math.max(revision, event.revision()));
-  }
-
-  private ManifestState withCompression(ManifestEvent.CompressionChanged changed) {
-    return new ManifestState(
-        firstOffset,
-        segments,
-        channels,
-        heldFrom,
-        keys,
-        droppedTo,
-        replaced,
-        everSealedBytes,
-        restores,
-        revision,
-        changed.isUncompressed(),
-        closed);
   }
 
   private List<Segment> sealed(SegmentSealed event) {
@@ -408,36 +318,54 @@ public record ManifestState(
   }
 
   private ManifestState withSegments(List<Segment> changed, List<Segment> gone) {
-    return new ManifestState(
-        firstOffset,
-        List.copyOf(changed),
-        channels,
-        heldFrom,
-        keys,
-        droppedTo,
-        List.copyOf(gone),
-        everSealedBytes,
-        restores,
-        revision,
-        isUncompressed,
-        closed);
+    return with(
+        next -> {
+          next.segments = List.copyOf(changed);
+          next.replaced = List.copyOf(gone);
+        });
   }
 
   private ManifestState withChannels(
       Map<ChannelName, Long> changed, Map<ChannelName, Long> nowClosed, long newest) {
-    Map<ChannelName, Long> all = Collections.unmodifiableMap(changed);
+    return with(
+        next -> {
+          next.channels = Collections.unmodifiableMap(changed);
+          next.closed = nowClosed.isEmpty() ? Map.of() : Collections.unmodifiableMap(nowClosed);
+          next.revision = newest;
+        });
+  }
+
+  private ManifestState with(Consumer<Draft> change) {
+    var next = new Draft();
+    change.accept(next);
     return new ManifestState(
-        firstOffset,
-        segments,
-        all,
-        heldFrom,
-        keys,
-        droppedTo,
-        replaced,
-        everSealedBytes,
-        restores,
-        newest,
-        isUncompressed,
-        nowClosed.isEmpty() ? Map.of() : Collections.unmodifiableMap(nowClosed));
+        next.firstOffset,
+        next.segments,
+        next.channels,
+        next.heldFrom,
+        next.keys,
+        next.droppedTo,
+        next.replaced,
+        next.everSealedBytes,
+        next.restores,
+        next.revision,
+        next.isUncompressed,
+        next.closed);
+  }
+
+  /** A mutable copy of this state, from which the next state is built. */
+  private final class Draft {
+    long firstOffset = firstOffset();
+    List<Segment> segments = segments();
+    Map<ChannelName, Long> channels = channels();
+    long heldFrom = heldFrom();
+    KeyLog keys = keys();
+    long droppedTo = droppedTo();
+    List<Segment> replaced = replaced();
+    long everSealedBytes = everSealedBytes();
+    Restores restores = restores();
+    long revision = revision();
+    boolean isUncompressed = isUncompressed();
+    Map<ChannelName, Long> closed = closed();
   }
 }

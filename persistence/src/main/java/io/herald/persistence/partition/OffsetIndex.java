@@ -6,8 +6,8 @@ import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.util.Arrays;
 
 /**
- * A sparse index of a segment: maps some offsets to the sequence number of the event that starts
- * with them. Immutable.
+ * A sparse index of a segment. Each entry maps the first offset in an event to that event's
+ * sequence number. Immutable.
  */
 public final class OffsetIndex {
   public static final OffsetIndex EMPTY = new OffsetIndex(new long[0], new long[0]);
@@ -19,12 +19,7 @@ public final class OffsetIndex {
   private final long[] offsets;
   private final long[] sequenceNrs;
 
-  /**
-   * Uses the arrays without copying them.
-   *
-   * @param offsets in ascending order
-   * @param sequenceNrs for each offset
-   */
+  /** Uses the arrays without copying them. The offsets must be in ascending order. */
   public OffsetIndex(long[] offsets, long[] sequenceNrs) {
     this.offsets = offsets;
     this.sequenceNrs = sequenceNrs;
@@ -42,7 +37,6 @@ public final class OffsetIndex {
     return sequenceNrs[n];
   }
 
-  /** Returns this index with one entry appended. */
   public OffsetIndex with(long offset, long sequenceNr) {
     long[] moreOffsets = Arrays.copyOf(offsets, offsets.length + 1);
     long[] moreSequenceNrs = Arrays.copyOf(sequenceNrs, offsets.length + 1);

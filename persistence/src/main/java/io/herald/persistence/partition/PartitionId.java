@@ -31,8 +31,8 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
   }
 
   /**
-   * The persistence ID of a channel's cursor. The start offset distinguishes the channel from an
-   * earlier, deleted channel with the same name.
+   * The persistence ID of a channel's cursor. The start offset distinguishes the channel from a
+   * deleted one with the same name.
    */
   public String cursorPersistenceId(ChannelName channel, long startOffset) {
     return CURSOR + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
@@ -43,10 +43,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }
 
-  /**
-   * The persistence ID of the partition's tombstone, which tells the archive and recoveries that
-   * the partition was deleted.
-   */
+  /** The persistence ID of the deletion marker, which archiving and disaster recovery check. */
   public String tombstonePersistenceId() {
     return TOMBSTONE + suffix();
   }
@@ -55,7 +52,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return persistenceId.startsWith(TOMBSTONE);
   }
 
-  /** The partition that one of the above persistence IDs belongs to. */
+  /** Extracts the partition from a manifest, segment, cursor, timeline or tombstone ID. */
   public static PartitionId of(String persistenceId) {
     String[] names = persistenceId.split("\\|", -1);
     return new PartitionId(

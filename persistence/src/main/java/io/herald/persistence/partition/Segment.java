@@ -23,7 +23,6 @@ public record Segment(
     long carriedCount,
     ArchivedCopy archived) {
 
-  /** A segment that is not archived. */
   public Segment(
       long number,
       long baseOffset,
@@ -58,14 +57,13 @@ public record Segment(
     return new Segment(number, baseOffset, Long.MAX_VALUE, 0, 0, OffsetIndex.EMPTY);
   }
 
-  /** This segment with about one index entry for every {@code entryBytes}. */
+  /** A copy whose offset index has about one entry for every {@code entryBytes} of messages. */
   Segment withCoarseIndex(long entryBytes) {
     OffsetIndex coarse = index.thinnedTo((int) Math.max(1, bytes / entryBytes));
     return new Segment(
         number, baseOffset, endOffset, bytes, sealedAtMillis, coarse, carriedCount, archived);
   }
 
-  /** Whether the segment is compacted, meaning that finished messages have been removed. */
   public boolean isCompacted() {
     return number < 0;
   }
@@ -80,7 +78,7 @@ public record Segment(
     return archived.isEvicted();
   }
 
-  /** Whether the segment is archived and its object has not been declared entirely lost. */
+  /** Whether the archive has a copy that an operator has not declared entirely lost. */
   public boolean hasObject() {
     return isArchived() && !archived.loss().isTotal();
   }
@@ -100,7 +98,6 @@ public record Segment(
     return Math.max(0, messageCount() - archived.loss().offsets().offsetCount());
   }
 
-  /** Whether the segment still accepts appends. */
   public boolean isOpen() {
     return endOffset == Long.MAX_VALUE;
   }

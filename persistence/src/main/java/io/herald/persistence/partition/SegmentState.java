@@ -45,7 +45,6 @@ public record SegmentState(
     long lostMessages,
     KeyLog keys) {
 
-  /** A segment without events. */
   public static final SegmentState EMPTY =
       new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY);
 
@@ -55,7 +54,6 @@ public record SegmentState(
   /** The number of frame bytes between snapshots, which limits how much a recovery must replay. */
   private static final long SNAPSHOT_BYTES = 8L * 1024 * 1024;
 
-  /** The state after {@code event}, which has this sequence number. */
   public SegmentState apply(MessagesAppended event, long sequenceNr) {
     MessageBatch batch = event.batch();
     boolean isFirst = nextOffset < 0;
@@ -90,16 +88,17 @@ public record SegmentState(
    */
   public record MessagesAppended(MessageBatch batch) {
     /**
-     * The maximum number of bytes that frame headers and due times may add to the message bodies in
-     * an event. Above this limit, the event is stored in the packed format, which omits the frame
-     * headers.
+     * If frame headers and due times would add more bytes than this to an event, it is stored in
+     * the packed format, which omits the frame headers.
      */
     public static final int FRAMING_BYTES_MAX = 2 << 20;
 
     private static final int DEFERRAL_BYTES = 16;
     private static final int TIMESTAMP_RUN_BYTES_MAX = 20; // three varints
 
-    /** Upper bound on an event's prefix, excluding message headers, plus the store's overhead. */
+    /**
+     * An upper bound on the bytes that precede an event's messages, not counting message headers.
+     */
     private static final int HEAD_BYTES_MAX = 4 << 10;
 
     private static long framingBytes(int count, Deferrals deferrals) {
@@ -288,17 +287,20 @@ public record SegmentState(
       }
 
       /**
-       * Encodes a {@link BatchMetadata}, storing each address once.
+       * Encodes a {@link BatchMetadata}, storing each publisher address once.
        *
        * <pre>
-       *   count { address }
-       *   count { address (from 0)  messages }
-       *   count { offset - previous offset   key (16 bytes) }  [ baseOffset - keptFrom (signed), if any ]
-       *   audience, empty = for all
-       *   count { offset - previous offset   headers (JSON) }, unless this and the rest are empty
-       *   count { offset - end of previous run   messages   partition key }, likewise
-       *   count { offset - end of previous run   messages   timestamp - previous one (signed) }, likewise
+       *   addresses       count { address }
+       *   publishers      count { address index   messages }
+       *   dedup keys      count { offset delta   key (16 bytes) }
+       *                   baseOffset - keptFrom (signed), only if there are keys
+       *   target channel  name; empty = all channels
+       *   headers         count { offset delta   JSON }
+       *   partition keys  count { offset - end of previous run   messages   key }
+       *   timestamps      count { offset - end of previous run   messages   timestamp delta (signed) }
        * </pre>
+       *
+       * <p>Each of the last three sections is omitted if it and all later sections are empty.
        */
       static final class BatchMetadataCodec {
         private static final int RUN_BYTES = 2; // minimum encoded size
@@ -361,7 +363,7 @@ public record SegmentState(
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {
-          if (publishers.runCount() == 1) { // fast path, e.g., for a single append
+          if (publishers.runCount() == 1) { // fast path: the whole batch has one publisher
             out.unsigned(1);
             out.text(publishers.address(0));
             out.unsigned(1);
@@ -424,7 +426,7 @@ public record SegmentState(
             left -= count;
             if (address >= table.length || count == 0 || count > messages || left < 0) {
               throw new IllegalArgumentException(
-                  "publisher " + address + " of " + count + " messages");
+                  "invalid publisher run: address index " + address + ", " + count + " messages");
             }
             runs.add(table[(int) address], (int) count);
           }

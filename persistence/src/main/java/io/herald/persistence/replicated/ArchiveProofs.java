@@ -7,13 +7,13 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Tracks the archive proofs that the other nodes report in their statuses. A proof shows which
- * archive a node can read. Reads no clock: callers pass monotonic nanoseconds. Thread-safe.
+ * Stores the latest proof from each other node that it can read the archive. Callers pass monotonic
+ * nanoseconds. Thread-safe.
  */
 final class ArchiveProofs {
   /**
-   * A node that has not responded for this long counts as down. Segments may then be evicted
-   * without that node's proof that it can read the archive, just as a write needs only a quorum.
+   * A node that has not responded for this long counts as down. Archived segments may then be
+   * deleted locally without that node's proof that it can read the archive.
    */
   static final Duration DOWN_AFTER = Duration.ofSeconds(20);
 

@@ -19,7 +19,7 @@ final class Contacts {
 
   private final UnstableLinks links = new UnstableLinks();
 
-  /** Supplies the status of each node that responded to its latest poll on the Raft port. */
+  /** Supplies the status of each node that responds on the Raft port. */
   private final Supplier<Map<Endpoint, NodeStatus>> statuses;
 
   private volatile boolean isStarting = true;
@@ -37,7 +37,9 @@ final class Contacts {
     isStarting = false;
   }
 
-  /** Whether this node is still starting. It cannot run topics yet, so it reports no contacts. */
+  /**
+   * Whether this node is still starting, in which case it reports that it reaches no other node.
+   */
   boolean isStarting() {
     return isStarting;
   }
@@ -57,7 +59,6 @@ final class Contacts {
     return nodes().size();
   }
 
-  /** Whether the heartbeats of a node arrive on the cluster port. */
   boolean hears(Endpoint node) {
     return reachable.get().contains(node);
   }
@@ -74,19 +75,19 @@ final class Contacts {
   }
 
   /**
-   * Whether this node reaches no node on the cluster port, although nodes that it reaches on the
-   * Raft port report that they have working connections to others.
+   * Whether this node reaches no node on the cluster port, although other nodes report over the
+   * Raft port that their connections work.
    */
   boolean isClusterPortCutOff() {
     return reachable.get().isEmpty() && reported().values().stream().anyMatch(count -> count > 0);
   }
 
-  /** Whether a node has at least as many contacts as this one. */
+  /** Whether the given node reliably reaches at least as many nodes as this one does. */
   boolean isAsWellConnected(Endpoint node) {
     return reported().getOrDefault(node, 0) >= count();
   }
 
-  /** The number of contacts of this node and of each responding node. */
+  /** For this node and each responding node, the number of nodes that it reliably reaches. */
   Map<Endpoint, Integer> counts() {
     Map<Endpoint, Integer> all = new HashMap<>(reported());
     all.put(self, count());

@@ -60,10 +60,7 @@ final class Controller {
     return !members.groups().isEmpty() && group().leadingTerm() > 0;
   }
 
-  /**
-   * The replica assignment that the controller would choose next, excluding rebalancing. Works on
-   * any node, and does not block.
-   */
+  /** The next assignment of replicas, without rebalancing. Works on any node; does not block. */
   Placement.Plan plan(Survey all) {
     return plan(all, false);
   }
@@ -72,7 +69,7 @@ final class Controller {
     return Placement.plan(all, members.statuses().silences(), replaceAfter, isCalm);
   }
 
-  /** Runs one round of {@link Placement}. */
+  /** If this node is the controller, plans where the replicas belong and commits any change. */
   synchronized void round() {
     if (!isActive()) {
       return;
@@ -97,7 +94,7 @@ final class Controller {
     }
   }
 
-  /** Commits an operator's change of the map. */
+  /** Commits the change of the cluster map that an operator has requested. */
   synchronized void change(Function<Survey, ClusterMap> rule) throws IOException {
     begin();
     Survey all = survey.get();
@@ -105,9 +102,8 @@ final class Controller {
   }
 
   /**
-   * Records the Raft term in which this node leads the metadata group. Call this before reading the
-   * cluster map. In a new term, it first polls all nodes, because this node polled most of them
-   * only rarely before it became the controller.
+   * Fails unless this node leads the metadata group. Call this before reading the cluster map. The
+   * first call after an election polls all nodes, because their cached statuses may be stale.
    */
   private void begin() throws IOException {
     long now = group().leadingTerm();

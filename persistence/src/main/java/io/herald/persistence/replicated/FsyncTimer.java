@@ -9,10 +9,9 @@ import java.util.function.Function;
 import java.util.function.LongConsumer;
 
 /**
- * Measures how long Raft logs wait for an fsync, which Ratis does not report. Each sample finds the
- * logs with unsynced entries, and waits until all of them have made progress. The timer adds up its
- * short sleeps instead of reading a clock, so a paused or starved process does not look like a slow
- * disk. Not thread-safe.
+ * Measures the fsync latency of Raft logs, which Ratis does not report. A measurement ends when
+ * every log that had unsynced entries has completed an fsync. The timer adds up short sleeps
+ * instead of reading a clock, so a paused process does not look like a slow disk. Not thread-safe.
  *
  * @param <L> a log
  */
@@ -26,16 +25,16 @@ final class FsyncTimer<L> {
   private final LongConsumer sleep;
   private final Map<L, OptionalLong> awaited = new HashMap<>();
 
-  /** The latest samples. They span at least a second, because one sample may miss all writes. */
+  /** The latest fsync waits. Several are kept, because one sample may fall between two writes. */
   private final long[] recentMillis = new long[4];
 
   private int latest; // an index into recentMillis
 
   /**
-   * Creates a timer without samples.
+   * Creates a timer.
    *
-   * @param unsyncedAfter a log's last synced index; empty if no later entry is waiting
-   * @param sleep takes milliseconds
+   * @param unsyncedAfter returns a log's last synced index, or empty if all its entries are synced
+   * @param sleep sleeps for the given number of milliseconds
    */
   FsyncTimer(Function<L, OptionalLong> unsyncedAfter, LongConsumer sleep) {
     this.unsyncedAfter = unsyncedAfter;

@@ -34,8 +34,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Brings this node's replicas in line with its {@link ClusterMap}. One thread calls {@link
- * #update}; the other methods are thread-safe.
+ * Creates, moves and deletes this node's replicas as its {@link ClusterMap} requires. One thread
+ * calls {@link #update}; the other methods are thread-safe.
  */
 record GroupMembership(
     ReplicaSettings settings,
@@ -50,7 +50,7 @@ record GroupMembership(
   }
 
   /**
-   * All registered nodes, reachable or not. If none is registered yet, the members of the groups.
+   * All registered nodes, reachable or not. If none is registered yet, the Raft groups' members.
    */
   List<Endpoint> nodes() {
     List<Assignment.Node> registered =
@@ -129,8 +129,8 @@ record GroupMembership(
   }
 
   /**
-   * Whether a recovery is restarting the group from a single replica on a live node. That node will
-   * soon report the new replica in its status.
+   * Whether {@code herald cluster recover} is restarting the group from a single replica on a
+   * running node, so that the group will soon be available.
    */
   private boolean isRestarting(LocalReplica group) {
     ClusterMap.Group latest = identity.map().group(group.number());
@@ -155,8 +155,8 @@ record GroupMembership(
   }
 
   /**
-   * Whether a group has no leader but this node may start without it. That requires more than three
-   * nodes, because otherwise all groups have the same members.
+   * Whether this node may start without waiting for a leaderless group. That requires more than
+   * three nodes, because otherwise every group is on every node.
    */
   private boolean canWait(LocalReplica group) {
     return !group.hasLeader() && hasSpareNodes();
@@ -167,8 +167,8 @@ record GroupMembership(
   }
 
   /**
-   * This node's startup progress in a group. Startup does not wait for replicas that are moving
-   * here.
+   * This node's startup progress in a Raft group. Startup does not wait for a replica that is being
+   * moved to this node.
    */
   StartupProgress.Group progress(LocalReplica group) {
     boolean isKnown =
@@ -189,7 +189,7 @@ record GroupMembership(
     }
   }
 
-  /** Advances each local replica toward its target state. A failure affects only that group. */
+  /** Creates, joins or deletes local replicas as needed. A failure affects only its own group. */
   void update() {
     for (LocalReplica group : groups) {
       try {
@@ -197,13 +197,13 @@ record GroupMembership(
           group.succeed();
         }
         DiskIdentity own = identity.current();
-        // Delete the Raft log of a group that a recovery has replaced, unless this disk
-        // was declared lost: it may then have the only copy of the newest entries.
-        if (own.superseded(group.number()) && own.rejection().isEmpty() && !group.isJoined()) {
+        // If a recovery has replaced the group, delete the old Raft log. Keep the log if this
+        // disk was declared lost, because it may be the only copy of the newest entries.
+        if (own.superseded(group.number()) && own.removalReason().isEmpty() && !group.isJoined()) {
           Detachment.release(store, settings.directory(), identity, group.number());
         }
         if (identity.current().recovering().contains(group.number())) {
-          store.syncAll(); // the new group has no log from which to replay its data
+          store.syncAll(); // the recovered group has no Raft log to replay after a crash
           identity.update(DiskIdentity::claimingRecovered);
         }
         group.found();
@@ -265,7 +265,6 @@ record GroupMembership(
     return true;
   }
 
-  /** A message that explains what is blocking this node's startup. */
   String obstacle(NodeStatus own, Map<Endpoint, NodeStatus> answers) {
     Optional<LocalReplica> awaited =
         groups.stream()

@@ -22,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures this node's disk and links, and applies the {@link LeaderRanking} to each of its groups.
- * It also keeps the balancer from moving a group to a slower member. Not thread-safe.
+ * Measures this node's disk and links, and gives up the leadership of Raft groups as {@link
+ * LeaderRanking} decides. It also keeps the balancer from moving a group to a slower member. Not
+ * thread-safe.
  */
 final class LeaderMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(LeaderMonitor.class);
@@ -113,8 +114,8 @@ final class LeaderMonitor {
   }
 
   /**
-   * Compares this node with a group's other members, and transfers leadership if a member is
-   * clearly better. Returns which latency probes the other nodes must run for the next comparison.
+   * Compares this node with a group's other members, and transfers leadership if one is clearly
+   * better. Returns which latency measurement to request from the other nodes.
    */
   private Request rank(LocalReplica replica, Map<Endpoint, Standing> standings, long fsyncMillis) {
     Group group = byNumber.computeIfAbsent(replica.number(), first -> new Group());
@@ -132,7 +133,7 @@ final class LeaderMonitor {
     } else if (!better.isEmpty() && (isDiskSlowest || replica.leads())) {
       onSlow(
           isDiskSlowest,
-          "by the last probes, a commit would take %d ms here and %d ms on %s"
+          "according to the latest probes, a commit would take %d ms here and %d ms on %s"
               .formatted(ownMillis, best.commitMillis().orElseThrow(), better.get(0)));
       transfers.yieldTo(replica, better, "that node commits much faster than this one");
     }

@@ -8,20 +8,20 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * The rule for giving up the leadership of a Raft group: <b>a leader yields to a member that has
- * been clearly better for five seconds.</b> A member is better if it reaches more nodes, or if it
+ * Decides when the leader of a Raft group transfers its leadership: <b>when another member has been
+ * clearly better for five seconds.</b> A member is better if it reaches more nodes, or if it
  * reaches as many and would commit several times faster.
  *
- * <p>Raft alone keeps any leader whose heartbeats reach a majority, even behind a slow link, on a
- * slow disk, or cut off from the clients of a healthy node. The rule only compares, so nothing
- * moves when all members are equally slow or a node is dead. Time is counted in rounds of a second,
- * so a pause of this node does not count. Not thread-safe.
+ * <p>Raft alone keeps any leader whose heartbeats reach a majority, even if that leader has a slow
+ * link or disk, or cannot reach a healthy node. The rule is relative, so leadership stays put when
+ * all members are equally slow or a node is dead. Time is counted in one-second rounds, so a pause
+ * of this process does not count. Not thread-safe.
  */
 final class LeaderRanking {
   /**
-   * The number of consecutive one-second rounds in which a member must outrank the leader before
-   * leadership moves. This outlasts a periodic sync of the store, and the time that all nodes need
-   * to notice a failure.
+   * Leadership moves once a member has been better than the leader for this many one-second rounds
+   * in a row. This outlasts a periodic fsync of the store, and gives all nodes time to detect a
+   * failure.
    */
   static final int ROUNDS_MIN = 6;
 
@@ -32,9 +32,8 @@ final class LeaderRanking {
   private static final int LOADING_FACTOR = 3;
 
   /**
-   * A member counts as faster only if the other's commit time exceeds this multiple of the member's
-   * by more than {@code SLOWER_MILLIS}. The margin is large because a transfer restarts the group's
-   * topics.
+   * Member A counts as faster than B only if B's commit time exceeds {@code SLOWER_FACTOR} times
+   * A's plus {@code SLOWER_MILLIS}. The margin is large because a transfer restarts topics.
    */
   private static final int SLOWER_FACTOR = 3;
 
@@ -43,7 +42,7 @@ final class LeaderRanking {
   /**
    * How well a member would lead.
    *
-   * @param contacts see {@link Contacts#count}
+   * @param contacts the number of nodes that it reliably reaches
    * @param commitMillis how long it would take to commit an entry; empty if that is unknown
    */
   record Standing(int contacts, OptionalLong commitMillis) {
@@ -66,12 +65,7 @@ final class LeaderRanking {
   /** For how many consecutive rounds each member has been clearly better than this node. */
   private Map<Endpoint, Integer> leads = Map.of();
 
-  /**
-   * Records a round.
-   *
-   * @param others the other members that respond
-   * @return the members that should lead instead of this node, best first
-   */
+  /** Runs one round of comparisons. Returns the members that should lead instead, best first. */
   List<Endpoint> onRound(Standing own, Map<Endpoint, Standing> others, boolean isLoading) {
     Map<Endpoint, Integer> next = new HashMap<>();
     others.forEach(

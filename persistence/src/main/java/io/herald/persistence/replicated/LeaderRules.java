@@ -19,7 +19,7 @@ import java.util.function.Supplier;
  *
  * <pre>
  *            leads, and topics have stopped             transfer
- *  no owner ───────────────────────────────► owner ──────────────► flushing
+ *  follower ───────────────────────────────► leader ─────────────► flushing
  *    ▲ ▲                                       │                      │ stopped, deadline or deposed
  *    │ └───────────────────────────────────────┘ deposed              ▼
  *    └─────────────────────────────────────────────────────────── transferring
@@ -63,7 +63,7 @@ final class LeaderRules {
     this.thread = thread;
   }
 
-  boolean isOwner() {
+  boolean isLeader() {
     return leaderEpoch != null;
   }
 
@@ -78,17 +78,17 @@ final class LeaderRules {
   }
 
   /**
-   * Reports the state of the local replica.
+   * Starts or ends this node's leadership to match its Raft replica.
    *
-   * @param leadingEpoch the epoch in which it leads, once its store has all entries of earlier
-   *     terms; otherwise 0
-   * @return whether this node has been deposed
+   * @param leadingEpoch the epoch in which the replica leads, once its store has all entries of
+   *     earlier terms; otherwise 0
+   * @return whether this node has lost the leadership
    */
   boolean update(long leadingEpoch) {
     epoch = leadingEpoch;
     boolean isDeposed = leaderEpoch != null && leaderEpoch.epoch() != epoch;
     if (isDeposed) {
-      endOwnership();
+      endEpoch();
       resign();
     }
     elect();
@@ -98,9 +98,10 @@ final class LeaderRules {
   /**
    * Gives up leadership voluntarily. Only one transfer may run at a time.
    *
-   * @param deadline ends the leadership even if the topics are still flushing their cursors
+   * @param deadline when this completes, leadership ends even if topics are still flushing cursors
    * @param transfer asks Raft for the transfer, and completes with whether it succeeded
-   * @return the result of the transfer; if this node still leads, it is then elected again
+   * @return whether the transfer succeeded. If this node is still the Raft leader afterward, the
+   *     listener is notified of a new election
    */
   CompletableFuture<Boolean> transfer(
       CompletableFuture<?> deadline, Supplier<CompletableFuture<Boolean>> transfer) {
@@ -110,7 +111,7 @@ final class LeaderRules {
     return CompletableFuture.anyOf(stopped, deadline)
         .thenComposeAsync(
             flushed -> {
-              endOwnership();
+              endEpoch();
               return transfer.get();
             },
             thread)
@@ -146,10 +147,8 @@ final class LeaderRules {
     }
   }
 
-  /**
-   * Invalidates the leadership before closing the queue, so that writers can tell why they failed.
-   */
-  private void endOwnership() {
+  /** Invalidates the epoch before closing the queue, so that writers can tell why they failed. */
+  private void endEpoch() {
     if (leaderEpoch != null) {
       leaderEpoch.isLost().set(true);
       leaderEpoch = null;

@@ -13,14 +13,15 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Decides when this node gives up the leadership of a Raft group voluntarily, and to whom: because
- * it is unfit, because another member would lead better, or to balance the leaders. Thread-safe.
+ * Decides when this node transfers the leadership of a Raft group, and to which member. It does so
+ * if it is unhealthy, if another member would be a better leader, or to spread the leaders evenly.
+ * Thread-safe.
  */
 record LeaderTransfers(
     Endpoint self, RaftLeadership leadership, Contacts contacts, RaftConnections connections) {
   /**
-   * Transfers leadership if the local replica is slow or unfit. The transfer runs in the
-   * background, because it takes seconds if the disk is stalled.
+   * Transfers leadership if the local replica is slow or unfit. Runs in the background, because a
+   * transfer takes seconds if the disk is stalled.
    */
   void resignIfUnfit(LocalReplica replica) {
     ReplicaGroup group = replica.group();
@@ -46,9 +47,7 @@ record LeaderTransfers(
         || !group.group().isResponsive(preferred);
   }
 
-  /**
-   * Chooses a group's leader so that leaders are spread evenly. All nodes compute the same result.
-   */
+  /** Chooses a group's leader so that leaders are spread evenly. All nodes get the same result. */
   private static RaftMember preferredLeader(LocalReplica group, List<LocalReplica> all) {
     List<RaftMember> leaders = new ArrayList<>();
     for (int number = all.size() - 1; number >= group.number(); number--) {
@@ -64,9 +63,9 @@ record LeaderTransfers(
   }
 
   /**
-   * Transfers a group to a better member, if this node leads it. Does not block.
+   * Transfers a group's leadership to another member, if this node leads it. Does not block.
    *
-   * @param better see {@link LeaderRanking#onRound}
+   * @param better the candidates, best first
    * @param advantage the text that follows "because" in the log message
    */
   void yieldTo(LocalReplica group, List<Endpoint> better, String advantage) {

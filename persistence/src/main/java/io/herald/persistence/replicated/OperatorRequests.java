@@ -4,6 +4,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.replicated.membership.GroupStatus;
@@ -26,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  * to the controller. Recoveries cannot rely on an election, so the responding node with the lowest
  * address runs them one at a time. All methods block.
  *
- * @param survey supplies a survey of all nodes
+ * @param survey supplies the latest statuses of all nodes
  * @param seeds polls the seeds and other known nodes while this node has not joined a cluster
  */
 record OperatorRequests(
@@ -49,10 +49,8 @@ record OperatorRequests(
     Supplier<Map<Endpoint, NodeStatus>> seeds) {
   private static final Logger LOG = LoggerFactory.getLogger(OperatorRequests.class);
 
-  /**
-   * The retry timeout: long enough for an election, or for a new cluster map to reach all nodes.
-   */
-  private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
+  /** Long enough for an election, or for a new cluster map to reach all nodes. */
+  private static final long RETRY_NANOS = Timeouts.FAILOVER.toNanos();
 
   enum Kind {
     REMOVE,
@@ -73,10 +71,9 @@ record OperatorRequests(
     }
   }
 
-  /** Either the reason for a permanent rejection, or the result as JSON. */
+  /** Either the reason why the request was rejected, or its result as JSON. */
   record Response(Optional<String> rejection, ByteBuffer result) {}
 
-  /** See {@link Replicas#remove}. */
   ClusterLayout.Removal remove(Endpoint node) throws IOException {
     RaftMember disk = change(Kind.REMOVE, node);
     try {
@@ -86,14 +83,13 @@ record OperatorRequests(
     }
   }
 
-  /** See {@link Replicas#cancelRemoval}. */
   RaftMember cancelRemoval(Endpoint node) throws IOException {
     return change(Kind.CANCEL_REMOVAL, node);
   }
 
   /**
-   * Sends a removal or cancellation to the controller. The request names the disk, not the address,
-   * so that a retry cannot affect a new node at the same address.
+   * Sends the removal of a node, or its cancellation, to the controller. The request names the
+   * node's disk ID, so that a retry cannot affect a new node at the same address.
    */
   private RaftMember change(Kind kind, Endpoint node) throws IOException {
     RaftMember disk = Removal.diskAt(freshSurvey().map(), node);
@@ -106,16 +102,12 @@ record OperatorRequests(
     return disk;
   }
 
-  /** See {@link Replicas#removal}. */
   ClusterLayout.Removal progress(RaftMember disk) {
     Survey all = freshSurvey();
     return Removal.progress(all, disk, controller.plan(all));
   }
 
-  /**
-   * Polls the responsive nodes and returns a survey. Unresponsive nodes are left to the background
-   * polls, because they would delay every request.
-   */
+  /** Refreshes the statuses of the responsive nodes only; the others would delay every request. */
   private Survey freshSurvey() {
     var unused = members.statuses().fetch(members.statuses().trusted().keySet());
     return survey.get();
@@ -133,10 +125,7 @@ record OperatorRequests(
         .node();
   }
 
-  /**
-   * See {@link Replicas#recover}. A node that is still waiting to join can also forward the request
-   * to the coordinating node.
-   */
+  /** Sends a recovery request to the responding node with the lowest address, which runs it. */
   RecoveryReport recover(Set<Endpoint> lost, boolean isDryRun) throws IOException {
     Stream<Endpoint> survivors =
         members.groups().isEmpty()
@@ -152,7 +141,8 @@ record OperatorRequests(
             .orElseThrow(
                 () ->
                     new IllegalStateException(
-                        "no node with data of the cluster is responding. Start one, or restore a backup"));
+                        "no node that has the cluster's data is responding."
+                            + " Start one, or restore a backup"));
     return send(
         coordinator,
         new Request(isDryRun ? Kind.DRY_RUN : Kind.RECOVER, List.copyOf(lost), 0),
@@ -203,10 +193,7 @@ record OperatorRequests(
         .toList();
   }
 
-  /**
-   * The bytes in this node's store, indexed by group. Unlike the sizes in a status, these include
-   * damaged replicas and data left behind by former replicas.
-   */
+  /** The bytes in this node's store, by Raft group, including damaged and former replicas. */
   private long[] storedBytes() throws IOException {
     KeySpace keys = members.identity().map().keys();
     var bytes = new long[keys.groups()];
@@ -259,11 +246,11 @@ record OperatorRequests(
   private Set<Endpoint> awaitAgreement(Set<Endpoint> lost) throws IOException {
     Set<Endpoint> asked = new HashSet<>(members.nodes());
     asked.addAll(lost);
-    Survey known = survey.get(); // members may not have been registered yet
+    Survey known = survey.get(); // also finds members that are not registered yet
     known.map().groups().forEach(group -> asked.addAll(known.involved(group.number())));
-    Optional<String> rejection = members.identity().current().rejection();
-    if (rejection.isPresent()) {
-      throw new IllegalStateException(rejection.get());
+    Optional<String> removal = members.identity().current().removalReason();
+    if (removal.isPresent()) {
+      throw new IllegalStateException(removal.get());
     }
     if (members.statuses().fetch(asked).values().stream()
         .anyMatch(node -> node.map().isPresent())) {

@@ -1,7 +1,6 @@
 package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.PollSchedule;
 import io.herald.persistence.replicated.raft.StoredIdentity;
@@ -46,9 +45,8 @@ final class PeerStatuses {
   }
 
   /**
-   * Creates an instance that knows no nodes.
-   *
-   * @param listener called after each request, with the status if it is trusted; must not block
+   * The listener is called after each poll and must not block. It receives the polled status, or
+   * empty if the node did not respond or is not a member of this cluster.
    */
   PeerStatuses(
       StatusExchange exchange, StoredIdentity identity, Consumer<Optional<NodeStatus>> listener) {
@@ -59,10 +57,9 @@ final class PeerStatuses {
   }
 
   /**
-   * Sends the routine status requests that are due. Call this once per {@link PollSchedule#TICK}.
-   *
-   * @param known the nodes to track. A node that is not listed is tracked for as long as it
-   *     responds, so that the controller can register it
+   * Sends the routine status requests that are due. Call this once per {@link PollSchedule#TICK}. A
+   * node that is not in {@code known} is polled for as long as it responds, so that the controller
+   * can register it.
    */
   synchronized void poll(Collection<Endpoint> known, Predicate<Endpoint> isNeighbor) {
     Set<Endpoint> others = new HashSet<>(known);
@@ -149,7 +146,7 @@ final class PeerStatuses {
     listener.accept(trusted);
   }
 
-  /** Polls the given nodes and waits for up to 3 s. Returns their trusted statuses. */
+  /** Polls the nodes for up to 3 s, and returns the statuses of those that are in this cluster. */
   Map<Endpoint, NodeStatus> fetch(Collection<Endpoint> nodes) {
     List<CompletableFuture<Void>> asked;
     synchronized (this) {
@@ -171,12 +168,12 @@ final class PeerStatuses {
     return select(any -> true);
   }
 
-  /** The statuses that {@link DiskIdentity#trusts} accepts, in a map that the caller may change. */
+  /** The statuses of this cluster's nodes, except removed ones. The caller may change the map. */
   Map<Endpoint, NodeStatus> trusted() {
     return select(this::isTrusted);
   }
 
-  /** The trusted statuses that have arrived since a time of {@link System#nanoTime}. */
+  /** The statuses of this cluster's nodes that have arrived since a {@link System#nanoTime}. */
   Map<Endpoint, NodeStatus> receivedSince(long nanos) {
     return select(peer -> peer.receivedNanos - nanos >= 0 && isTrusted(peer));
   }
@@ -195,9 +192,7 @@ final class PeerStatuses {
     return selected;
   }
 
-  /**
-   * How long each down node has been down, meaning that it does not respond or does not replicate.
-   */
+  /** For each node that does not respond or has stopped replicating, how long that has lasted. */
   synchronized Map<Endpoint, Duration> silences() {
     Map<Endpoint, Duration> all = new HashMap<>();
     peers.forEach(

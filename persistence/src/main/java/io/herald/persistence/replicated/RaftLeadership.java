@@ -5,6 +5,7 @@ import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -44,20 +45,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Implements leadership for the replicated store: a shard is a Raft group, and an epoch combines
- * the group's generation and term. One thread, which never blocks, runs the {@link LeaderRules} of
- * all groups. If this node has no replica of a group, or its replica does not know the leader, it
- * learns the leader from the other nodes' statuses. New leaders announce their election.
+ * Implements leadership for the replicated store. A shard is a Raft group. An epoch is a Raft term,
+ * adjusted to keep increasing across group splits and disaster recoveries. One thread, which never
+ * blocks, runs the {@link LeaderRules} of all groups. If no local replica knows a group's leader,
+ * this node learns it from the other nodes' statuses. New leaders announce their election.
  *
  * <p>Every voluntary transfer goes through this class. Even a failed transfer restarts the group's
- * topics, so the target is checked first.
+ * topics, so the target node is checked first.
  */
 final class RaftLeadership implements Leadership {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLeadership.class);
   private static final long POLL_MILLIS = 250;
-
-  /** How long topics may flush their cursors before a transfer. */
-  private static final long FLUSH_MILLIS = 2000;
 
   /** The flush timeout if the disk is failing, in which case the flush may never complete. */
   private static final long FLUSH_MILLIS_FAILING = 100;
@@ -85,7 +83,7 @@ final class RaftLeadership implements Leadership {
   private volatile TransferDamper damper = TransferDamper.detached();
 
   // The following fields are accessed only on the leadership thread.
-  private List<Long> announced = List.of(); // per group: Raft config, if led here
+  private List<Long> announced = List.of(); // each group's last ledConfiguration()
   private Listener listener; // null until listen() is called
 
   private final class Shard {
@@ -118,11 +116,6 @@ final class RaftLeadership implements Leadership {
     }
   }
 
-  /**
-   * Creates an instance without shards.
-   *
-   * @param survey supplies a survey of all nodes, without blocking
-   */
   RaftLeadership(
       ReplicaSettings settings,
       RaftConnections connections,
@@ -186,7 +179,7 @@ final class RaftLeadership implements Leadership {
   }
 
   @Override
-  public boolean holdsTopics(int shard) {
+  public boolean mayHaveTopics(int shard) {
     return KeySpace.hasMessages(shard);
   }
 
@@ -199,7 +192,7 @@ final class RaftLeadership implements Leadership {
         });
   }
 
-  /** The leader of each group according to the local replica, which may be the leader itself. */
+  /** Each group's leader, as far as this node's own replica of that group knows it. */
   Map<Integer, KnownLeader> localLeaders() {
     Map<Integer, KnownLeader> all = new HashMap<>();
     shards.forEach(shard -> shard.local.ifPresent(known -> all.put(shard.replica.number(), known)));
@@ -235,7 +228,7 @@ final class RaftLeadership implements Leadership {
     announced = led;
   }
 
-  /** The shards to which {@link #shardOf} can map a key. */
+  /** The shards that are in use. A group that is still being added is left out. */
   private List<Shard> tracked() {
     return IntStream.range(0, shards()).mapToObj(shards::get).toList();
   }
@@ -245,16 +238,15 @@ final class RaftLeadership implements Leadership {
    * that is still stopping would write to the new group.
    */
   private boolean awaitsParent(Shard shard) {
-    return !shard.rules.isOwner()
+    return !shard.rules.isLeader()
         && keys.parent(shard.replica.number()).stream()
             .anyMatch(parent -> shards.get(parent).rules.isStopping());
   }
 
   /**
-   * Determines and publishes a shard's leader. The other nodes' statuses are consulted if the local
-   * replica knows no leader, or if its disk is bad and it may therefore have missed an election. A
-   * voting replica ignores statuses that arrived before it lost contact with its leader, because
-   * they would still name that leader.
+   * Determines and publishes a shard's leader. Uses the other nodes' reports if the local replica
+   * knows no leader, or if it has a bad disk and may have missed an election. If the local replica
+   * is a voter, reports received before it lost contact with the leader are ignored as stale.
    */
   private void findLeader(Shard shard, Map<Endpoint, NodeStatus> all) {
     ReplicaGroup group = shard.replica.group();
@@ -278,8 +270,9 @@ final class RaftLeadership implements Leadership {
                 && newest.filter(known -> confirms(known, group.number(), all)).isPresent());
     long now = System.nanoTime();
     shard.certainNanos = shard.isCertain ? now : shard.certainNanos;
-    // Restart the timer that reports the group as leaderless if a leader is known, or if a
-    // recovery has just replaced the group and the statuses still describe the old one.
+    // Reset the timeout after which the group is reported as leaderless. Do so while a
+    // leader is known, and right after a disaster recovery has replaced the group,
+    // when the other nodes' statuses are still stale.
     shard.ledNanos =
         newest.isPresent() || lowest > shard.highestEpoch || shard.replica.isSuperseded()
             ? now
@@ -315,8 +308,8 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * Polls the members of each group whose leader is unconfirmed. If a group has been leaderless for
-   * too long, publishes the reason.
+   * Polls the members of each group whose leader is uncertain. If a group has had no leader for too
+   * long, records and logs why it is unavailable.
    */
   private void poll() {
     refresh(); // Ratis does not report that a follower has lost its leader
@@ -389,8 +382,7 @@ final class RaftLeadership implements Leadership {
         () -> {
           List<RaftMember> target =
               moved.replica.others().stream().filter(other -> other.node().equals(to)).toList();
-          // Do not transfer while a new member is catching up: load balancing is not
-          // urgent enough to interrupt the catch-up.
+          // Load balancing is not urgent enough to interrupt a new member's catch-up.
           if (moved.replica.group().isAddingMember() || !transferNow(moved, target, false)) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
           }
@@ -446,9 +438,9 @@ final class RaftLeadership implements Leadership {
   }
 
   /**
-   * Transfers leadership in the middle of a split if this node's disk is failing, because the split
-   * would never complete here. The group's topics have already stopped, and the next leader will
-   * know whether the split was committed.
+   * Transfers leadership during the split of a Raft group if this node's disk is failing, because
+   * the split would never complete here. The group's topics have already stopped. The next leader
+   * will know whether the split was committed.
    */
   private boolean abandonSplit(ReplicaGroup group, List<RaftMember> targets) {
     return group.health().isDiskFailing()
@@ -533,7 +525,8 @@ final class RaftLeadership implements Leadership {
     if (group.fitness() == Fitness.FIT) {
       prepareTransfer(group.number());
     }
-    long flushMillis = group.health().isDiskFailing() ? FLUSH_MILLIS_FAILING : FLUSH_MILLIS;
+    long flushMillis =
+        group.health().isDiskFailing() ? FLUSH_MILLIS_FAILING : Timeouts.RAFT_FLUSH.toMillis();
     var deadline =
         new CompletableFuture<Done>()
             .completeOnTimeout(Done.getInstance(), flushMillis, TimeUnit.MILLISECONDS);

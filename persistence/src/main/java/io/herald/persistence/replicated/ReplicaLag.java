@@ -28,17 +28,12 @@ final class ReplicaLag {
   private long applied = -1;
   private boolean isCaughtUp;
 
-  /**
-   * Records the commit index of any replica of the group.
-   *
-   * @param isFromLeader whether the index is current; a follower's index is only a lower bound
-   */
+  /** Records any replica's commit index. Only the leader's is current; a follower's may be old. */
   void onCommitted(long index, boolean isFromLeader, long now) {
     committed = Math.max(committed, index);
     unapplied.add(new Commit(committed, isFromLeader, now));
   }
 
-  /** Records this replica's applied index and updates the state. */
   void onApplied(long index, long now) {
     applied = index;
     for (Commit oldest = unapplied.peek(); oldest != null; oldest = unapplied.peek()) {

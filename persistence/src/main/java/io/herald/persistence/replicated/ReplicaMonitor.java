@@ -22,19 +22,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures this node's replicas for metrics and readiness, and logs elections and lag. It reads the
- * commit indexes in the statuses of the leaders instead of relying on replication, because a
- * replica that has stopped following would seem up to date. One thread calls {@link #measure}; any
- * thread may read the results.
+ * Measures this node's replicas for metrics and readiness, and logs elections and lag. Lag is
+ * measured against the commit index that each leader reports in its node status. The local commit
+ * index is not enough, because a replica that no longer receives entries would seem up to date. One
+ * thread calls {@link #measure}; any thread may read the results.
  */
 final class ReplicaMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaMonitor.class);
 
   private static final int LOGGED_PERCENT_STEP = 10;
 
-  /**
-   * The grace period before the lag of a replica created by a split or a move affects readiness.
-   */
+  /** After a split or move creates a replica, its lag does not affect readiness for this long. */
   private static final long NEW_REPLICA_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   private final Endpoint self;
@@ -45,7 +43,6 @@ final class ReplicaMonitor {
   private volatile List<ReplicaSummary> statuses = List.of();
   private volatile Optional<String> lagging = Optional.of("replica lag has not been measured yet");
 
-  /** Creates a monitor that is idle until the first call to {@link #measure}. */
   ReplicaMonitor(Endpoint self, List<LocalReplica> groups) {
     this.self = self;
     this.groups = groups;
@@ -56,19 +53,12 @@ final class ReplicaMonitor {
     return statuses;
   }
 
-  /**
-   * The reason why this node is too far behind to maintain a quorum if another node fails; empty if
-   * it is in sync.
-   */
+  /** Why this node is too far behind to keep a quorum if another node fails; empty if in sync. */
   Optional<String> lagging() {
     return lagging;
   }
 
-  /**
-   * Updates the measurements from the statuses that have arrived since the last call.
-   *
-   * @param isServing whether the node's startup is complete
-   */
+  /** Updates the measurements from the node statuses that have arrived since the last call. */
   void measure(Map<Endpoint, NodeStatus> answers, boolean isServing) {
     List<ReplicaSummary> measured = new ArrayList<>();
     List<String> behind = new ArrayList<>();
@@ -94,10 +84,7 @@ final class ReplicaMonitor {
             : Optional.of(String.join("; ", behind) + ". Do not stop another node");
   }
 
-  /**
-   * Whether a group relies on this node's replica. False while the replica is still being moved
-   * here.
-   */
+  /** Whether a group relies on this node's replica. False while the replica is being moved here. */
   private boolean isNeeded(LocalReplica group) {
     StoredIdentity identity = group.group().keys().identity();
     List<Endpoint> nodes = group.nodes();
@@ -106,7 +93,6 @@ final class ReplicaMonitor {
             && identity.map().wants(group.number(), identity.current().self()));
   }
 
-  /** The state of one replica that is tracked between measurements. */
   private final class Replica {
     private final LocalReplica group;
     private final UUID id;
@@ -186,8 +172,8 @@ final class ReplicaMonitor {
     }
 
     /**
-     * Records whether this replica's lag makes the node unready, and logs changes. The lack of a
-     * leader alone does not count, because it affects only that group's topics.
+     * Records whether this replica's lag makes the node unready, and logs changes. A group that
+     * merely has no leader does not make the node unready, because only its topics are affected.
      */
     private void updateProblem(boolean isInSync) {
       boolean isLagging =

@@ -105,9 +105,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private static final long BACKUP_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long LISTING_RETRY_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  /**
-   * How often slow Raft RPCs are checked within one {@code ReplicaSettings.failureAfter} period.
-   */
+  /** How many times a pending Raft RPC is checked within one failure detection timeout. */
   private static final int TICKS_PER_FAILURE = 12;
 
   /** The cluster that this node is waiting to join. */
@@ -156,7 +154,6 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return Executors.newSingleThreadScheduledExecutor(new DaemonThread(name));
   }
 
-  /** Creates an instance that is inactive until {@link #start}. */
   public Replicas(ReplicaSettings settings) {
     this.settings = settings;
     this.connections =
@@ -198,7 +195,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         new OperatorRequests(members, controller, contacts, exchange, this::survey, this::askSeeds);
     diskStatus = disk.status(space);
     checked.map().ifPresent(map -> map.groups().forEach(group -> groups.add(replicaOf(group))));
-    server.start(checked, groups, this::createMachine); // resumes the replicas that exist
+    server.start(checked, groups, this::createMachine); // restarts the existing replicas
     groups.forEach(server::attach);
     leadership.start(statuses);
     started.complete(Done.getInstance());
@@ -244,8 +241,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private final class Service implements StatusExchange.Service {
     /**
-     * Returns this node's status. Throws until the node has checked its data at startup, because it
-     * would appear to have none, and the other nodes could then bootstrap a new cluster.
+     * Returns this node's status. Throws until the startup check of its data is complete. The node
+     * would otherwise appear empty, and the other nodes could bootstrap a new cluster.
      */
     @Override
     public StatusExchange.Report status(StatusExchange.Poll poll) throws IOException {
@@ -296,9 +293,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         own.id());
   }
 
-  /**
-   * The latest statuses of all nodes, including this one. Requires a known cluster; does not block.
-   */
+  /** The latest statuses of all nodes, including this one, which must have joined a cluster. */
   private Survey survey() {
     Map<Endpoint, NodeStatus> all = statuses.trusted();
     all.put(settings.self(), ownStatus(diskStatus));
@@ -314,8 +309,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Applies a change of the identity or cluster map. New groups are tracked immediately, so that a
-   * leader knows about a split before it restarts its topics.
+   * Creates a LocalReplica for each Raft group that is new in the cluster map, and stops
+   * replication if this node was removed. Runs as soon as the map changes, because a leader must
+   * know about a group split before restarting its topics.
    */
   private synchronized void onIdentityChanged() {
     DiskIdentity own = identity.current();
@@ -342,7 +338,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
     for (LocalReplica group : groups) {
       if (startup.isAdmitted()
-          && own.founds(group.number())) { // clients are waiting; JoinTask retries on failure
+          && own.founds(group.number())) { // bootstrap now, because clients are waiting
         var unused =
             connections.async(
                 () -> {
@@ -351,8 +347,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
                 });
       }
     }
-    own.rejection().ifPresent(startup::reject);
-    own.rejection().ifPresent(this::stopReplication);
+    own.removalReason().ifPresent(startup::fail);
+    own.removalReason().ifPresent(this::stopReplication);
   }
 
   private LocalReplica replicaOf(ClusterMap.Group definition) {
@@ -375,8 +371,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Drives this node's startup ({@link StartupProgress}), and afterward keeps its group memberships
-   * in line with the cluster map.
+   * Joins the cluster at startup, and then keeps this node in the groups that are assigned to it.
    */
   private final class JoinTask {
     private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1));
@@ -386,17 +381,17 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       if (startup.isBalancing()) {
         balanceAtStart();
       }
-      if ((startup.isAdmitted() && ++joins % JOINS_PER_CHECK != 0) || startup.isRejected()) {
+      if ((startup.isAdmitted() && ++joins % JOINS_PER_CHECK != 0) || startup.hasFailed()) {
         return;
       }
       try {
-        Optional<String> rejection = groups.isEmpty() ? enter() : Optional.empty();
+        Optional<String> fatalReason = groups.isEmpty() ? enter() : Optional.empty();
         if (!groups.isEmpty()) {
           members.update();
           split();
-          rejection = startup.isAdmitted() ? Optional.empty() : discover();
+          fatalReason = startup.isAdmitted() ? Optional.empty() : discover();
         }
-        checkAdmitted(rejection);
+        checkAdmitted(fatalReason);
         identity.flush();
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot join the Raft groups yet", e);
@@ -417,7 +412,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       }
     }
 
-    /** Bootstraps or finds this node's cluster. Returns the reason if this node is rejected. */
+    /** Bootstraps or finds this node's cluster. Returns a reason if the node must not start. */
     private Optional<String> enter() throws IOException {
       if (!mayJoin) {
         return Optional.empty();
@@ -436,11 +431,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
             answers.values().stream()
                 .flatMap(other -> other.cluster().stream())
                 .map(Cluster::id)
-                .filter(any -> !entry.isRejected())
+                .filter(any -> !entry.isFatal())
                 .findFirst();
         awaited = new Awaited(id, Survey.layoutAmong(answers));
         obstacle = isNew ? "Checking that no running cluster includes the seeds" : entry.reason();
-        return entry.isRejected() ? Optional.of(obstacle) : Optional.empty();
+        return entry.isFatal() ? Optional.of(obstacle) : Optional.empty();
       }
       identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
       var unused = statuses.fetch(answers.keySet());
@@ -448,9 +443,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       return Optional.empty();
     }
 
-    /**
-     * Records what is blocking this node's startup. Returns the reason if this node is rejected.
-     */
+    /** Records what this node's startup is waiting for. Returns a reason if it must not start. */
     private Optional<String> discover() {
       statuses.request(members.neighbors());
       Map<Endpoint, NodeStatus> answers =
@@ -463,16 +456,16 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       Map<Endpoint, NodeStatus> peers = statuses.trusted();
       limitChanges(peers);
       obstacle = members.obstacle(own, answers);
-      return peers.isEmpty() // if there are peers, ignore seeds from another cluster
+      return peers.isEmpty() // a seed from another cluster is fatal only if there are no peers
           ? Admission.otherCluster(settings.cluster(), identity.current().cluster(), answers)
               .map(Admission.Entry::reason)
-          : identity.current().rejection();
+          : identity.current().removalReason();
     }
 
     /**
-     * Balances leadership at startup. When all nodes start together, any of them can win an
-     * election. Topics run on their group's leader, so balancing later would move them just as
-     * their first messages arrive.
+     * Spreads the groups' leaders over the nodes before startup completes, because one node may
+     * have won all elections. Balancing later would move topics just as their first messages
+     * arrive.
      */
     private void balanceAtStart() {
       boolean isBalanced = false;
@@ -492,7 +485,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
   }
 
-  private synchronized void checkAdmitted(Optional<String> rejection) {
+  private synchronized void checkAdmitted(Optional<String> fatalReason) {
     leaderHasChanged();
     if (!startup.isAdmitted()
         && startup.onGroups(groups.stream().map(members::progress).toList(), System.nanoTime())) {
@@ -500,7 +493,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       startup.admit();
       statuses.announce();
     }
-    rejection.ifPresent(startup::reject);
+    fatalReason.ifPresent(startup::fail);
   }
 
   private Map<Endpoint, NodeStatus> askSeeds() {
@@ -511,7 +504,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return answers;
   }
 
-  /** Lets a node without a cluster join one, once its settings have been checked. */
+  /** Lets this node join or bootstrap a cluster. Call this once its settings have been checked. */
   public void allowJoining() {
     mayJoin = true;
   }
@@ -533,16 +526,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
   }
 
-  /** A message that explains what is blocking this node's startup. */
   String obstacle() {
     return obstacle
         + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
   }
 
-  /**
-   * Fsyncs the store, polls the other nodes' free disk space, and updates the size limit for Raft
-   * entries.
-   */
+  /** Fsyncs the store, and checks the peers' free space and entry size limits. */
   private void maintainGroups() {
     backups.endSilent();
     makeDurable();
@@ -565,7 +554,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
   }
 
-  /** Limits the size of changes to what every node can store. */
+  /** Limits the size of Raft entries to the largest that every node accepts. */
   private void limitChanges(Map<Endpoint, NodeStatus> peers) {
     int bytesMax =
         peers.values().stream()
@@ -575,8 +564,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Checks the leaders and the disk. Runs on a dedicated thread, because the other tasks can block
-   * on disk I/O.
+   * Checks the leaders and the disk, on its own thread because the other tasks can block on I/O.
    */
   private final class WatchTask {
     private final LeaderMonitor leaders =
@@ -598,7 +586,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
               stopReplication("its Raft server has closed a group", "Restart this node");
               return;
             }
-            hasLeft |= members.isWanted(each); // a removed replica is expected to close
+            hasLeft |= members.isWanted(each); // only a removed replica may close
             continue;
           }
           group.observe(new Health(disk.isFailing(), disk.hasYielded(), lacksArchive));
@@ -643,7 +631,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       lacksArchive = Survey.withoutArchive(responding).contains(settings.self());
       if (lacksArchive && !contacts.isStarting() && archiveLog.allows(System.nanoTime())) {
         LOG.warn(
-            "This node has not read the --archive that the other nodes use, so it hands its topics to them");
+            "This node has not read the --archive that the other nodes use,"
+                + " so it is transferring leadership of its topics to them");
       }
       // Keep polling unresponsive seeds. A seed that returns with an empty disk then
       // learns of this cluster before it can bootstrap a new one.
@@ -654,15 +643,15 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Sets the supplier of the nodes that are reachable on the cluster port, and the transfer damper.
-   * Until this is called, no node counts as reachable.
+   * Sets the supplier of the nodes that are reachable on the cluster port. Until then, no node
+   * counts as reachable. Also sets {@code damper}, which slows down leadership transfers.
    */
   public void observe(Supplier<Set<Endpoint>> nodes, TransferDamper damper) {
     leadership.damper(damper);
     contacts.reachable(nodes);
   }
 
-  /** Which node leads each group. It has no shards until this node knows its cluster. */
+  /** Tells which node leads each Raft group. Has no groups until this node knows its cluster. */
   public Leadership leadership() {
     return leadership;
   }
@@ -701,7 +690,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   void diskHasFailed(Throwable failure) {
     Throwable cause = failure;
-    while (cause.getCause() != null) { // Ratis names only the task that has failed
+    while (cause.getCause() != null) { // Ratis wraps the disk error, so find the root cause
       cause = cause.getCause();
     }
     stopReplication(
@@ -744,28 +733,22 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Moves a node's replicas to other nodes, and then removes it from the groups. This continues in
-   * the background.
+   * Starts to move a node's replicas to other nodes, and to remove the node from its groups. The
+   * removal continues in the background.
    *
-   * @return fails with an IllegalStateException for the operator if too few running nodes would be
-   *     left or one of the node's groups has no quorum
+   * @return fails with an IllegalStateException if too few running nodes would be left, or if one
+   *     of the node's groups has no quorum. The exception's message is meant for the operator
    */
   public CompletionStage<ClusterLayout.Removal> remove(Endpoint node) {
     return onceAdmitted(() -> requests.remove(node));
   }
 
-  /**
-   * Reports the progress of a removal, and changes nothing. Fails like {@link #remove} if the
-   * removal has been canceled.
-   */
+  /** Reports the progress of a removal. Fails with an IllegalStateException if it was canceled. */
   public CompletionStage<ClusterLayout.Removal> removal(RaftMember disk) {
     return onceAdmitted(() -> requests.progress(disk));
   }
 
-  /**
-   * Cancels a node's removal, and completes with its member ID. Fails like {@link #remove} if the
-   * node has already left.
-   */
+  /** Cancels a node's removal. Fails with an IllegalStateException if the node has already left. */
   public CompletionStage<RaftMember> cancelRemoval(Endpoint node) {
     return onceAdmitted(() -> requests.cancelRemoval(node));
   }
@@ -778,14 +761,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         });
   }
 
-  /** See {@link ClusterMap#activeNodes}; empty without a cluster. Does not block. */
+  /** The nodes that are neither leaving nor replaced; empty before joining. Does not block. */
   public Set<Endpoint> activeNodes() {
     return identity.current().map().map(ClusterMap::activeNodes).orElse(Set.of());
   }
 
-  /**
-   * The cluster's nodes and groups, from statuses that may be a few seconds old. Does not block.
-   */
+  /** The cluster's nodes and groups, as of up to a few seconds ago. Does not block. */
   public ClusterLayout layout() {
     if (leadership.shards() == 0) {
       return awaited.layout();
@@ -814,7 +795,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    *
    * @param lost the nodes that are gone permanently
    * @return completes once the recovery is decided; the groups become available shortly afterward.
-   *     Fails with an IllegalStateException for the operator if the recovery is rejected
+   *     If the recovery is rejected, fails with an IllegalStateException that tells the operator
+   *     why
    */
   public CompletionStage<RecoveryReport> recover(Set<Endpoint> lost, boolean isDryRun) {
     return started.thenCompose(done -> connections.async(() -> requests.recover(lost, isDryRun)));
@@ -828,8 +810,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Completes when the groups have leaders and this node has joined all of its groups. Fails with
-   * an IllegalStateException for the operator if this node cannot be a member.
+   * Completes when the groups have leaders and this node has joined all of its groups. If this node
+   * cannot be a member, fails with an IllegalStateException that tells the operator why.
    */
   public CompletionStage<Done> whenComplete() {
     return startup.whenComplete();
@@ -840,10 +822,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return monitor.statuses();
   }
 
-  /**
-   * The reason why this node is too far behind to maintain a quorum if another node fails; empty if
-   * it is in sync.
-   */
+  /** A message if this node lags too far to keep a quorum should another node fail; else empty. */
   public Optional<String> lagReason() {
     return monitor.lagging();
   }
@@ -857,10 +836,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         : Optional.empty();
   }
 
-  /**
-   * When the data that bootstrapped this cluster was restored, in epoch milliseconds; 0 if it was
-   * not restored.
-   */
+  /** When this cluster's data was restored from a backup, in epoch milliseconds; 0 = never. */
   public long restoredMillis() {
     return identity.current().cluster().map(Cluster::restoredMillis).orElse(0L);
   }
@@ -871,8 +847,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * Records that this data directory is a copy. The whole cluster then uses a new owner ID for its
-   * archive objects.
+   * Records that this data directory is a copy. The cluster then uploads its archive objects under
+   * a new key prefix, which separates them from the objects of the original cluster.
    */
   public void markCopied() throws IOException {
     long later = Math.max(NodeClock.millis(), Math.max(copiedMillis(), restoredMillis()) + 1);
@@ -885,31 +861,22 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return identity.current().cluster().map(Cluster::id);
   }
 
-  /**
-   * The {@link #clusterId} if there is one, or else the ID of the cluster that this node is waiting
-   * to join.
-   */
+  /** The ID of this node's cluster, or else of the cluster that it is waiting to join. */
   public Optional<String> expectedClusterId() {
     return clusterId().or(() -> awaited.id());
   }
 
-  /**
-   * The reason why this node has stopped replicating until its next restart; empty if it is
-   * replicating.
-   */
+  /** Why this node has stopped replicating until its next restart; empty if it is replicating. */
   public Optional<String> stopReason() {
     return Optional.ofNullable(stopReason.get());
   }
 
-  /**
-   * The reason why this node must restart: it was removed from the cluster while running, and is
-   * configured to rejoin. Empty otherwise.
-   */
+  /** A message if this node was removed from the cluster and must restart to rejoin; else empty. */
   public Optional<String> restartReason() {
     return settings.rejoins() && stopReason().isPresent()
         ? identity
             .current()
-            .rejection()
+            .removalReason()
             .map(any -> "this node has been removed, and must restart to rejoin")
         : Optional.empty();
   }
@@ -956,10 +923,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return groups.get(leadership.shardOf(TopicOrPartition.of(key)));
   }
 
-  /**
-   * Lists the persistence IDs of all groups. Retries while a group splits, moves or elects a
-   * leader.
-   */
+  /** Lists the persistence IDs of all groups. Retries during a split, a move or an election. */
   @Override
   public List<String> allIds(Blocking<List<String>> here) throws IOException {
     return RemoteReplica.withRetries(
@@ -969,8 +933,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * A backup of all groups. Its checkpoints are taken again if a split, move or election interrupts
-   * them.
+   * Creates a backup of all groups. If a group split, a replica move or an election interrupts the
+   * capture of the files, the capture is retried.
    *
    * @param topics the topics to include; all if empty
    * @throws IllegalStateException with a message for the operator, if a group is unavailable
@@ -1000,8 +964,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /**
-   * One backup part per data group, read from the local replica if complete, or else from the
-   * leader.
+   * Creates a backup part for each data group. A part reads from the local replica if that replica
+   * is complete, and otherwise from the group's leader.
    */
   List<Backup.Part> parts(List<String> topics) throws IOException {
     KeySpace keys = identity.map().keys().at(leadership.shards());

@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.raft.LocalReplica;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
@@ -17,15 +17,12 @@ import java.util.concurrent.TimeUnit;
  *
  * <pre>
  * joining ──► placed ──► admitted ── the groups have leaders ──► balancing ──► complete
- *    └──► rejected
+ *    └──► failed
  * </pre>
  */
 final class StartupProgress {
 
-  /**
-   * After this many failure detection timeouts, a leaderless group no longer blocks a node's
-   * startup.
-   */
+  /** After this many failure detection timeouts, startup stops waiting for a leaderless group. */
   static final int LEADERS_LATE = 10;
 
   /** A node that cannot transfer leadership within this time starts anyway. */
@@ -33,20 +30,17 @@ final class StartupProgress {
 
   /**
    * How long a node waits to be contacted by a running cluster before it bootstraps a new one. A
-   * running node may need this long to poll a seed again, if its previous poll is still waiting for
-   * a response from the seed's former address.
+   * running node may first have to wait for its previous status request to this node to time out.
    */
-  private static final Duration LISTENING = Duration.ofSeconds(3);
+  private static final Duration LISTENING = Timeouts.RAFT_CALL;
 
-  /**
-   * The wait before bootstrapping if seeds have DNS names, whose new addresses take time to spread.
-   */
+  /** The wait before bootstrapping if seeds have DNS names, whose changes take time to spread. */
   private static final Duration LISTENING_WITH_DNS = Duration.ofSeconds(15);
 
   /**
    * This node's view of one Raft group.
    *
-   * @param hasPlace see {@link LocalReplica#hasPlace}
+   * @param hasPlace whether the group has a leader and more than one member
    * @param isJoined whether this node is a member, or need not be one
    * @param canWait whether this node may start without the group
    */
@@ -66,8 +60,8 @@ final class StartupProgress {
   }
 
   /**
-   * Whether this node may bootstrap a cluster. It must have met the conditions ({@code isAble})
-   * continuously for so long that a running cluster would have contacted one of the seeds.
+   * Whether this node may bootstrap a cluster. {@code isAble} must have been true continuously for
+   * a waiting period, during which an existing cluster would have contacted one of the seeds.
    */
   boolean mayBootstrap(boolean isAble, List<Endpoint> seeds, long nanos) {
     boolean hasNames =
@@ -99,8 +93,10 @@ final class StartupProgress {
     isAdmitted = true;
   }
 
-  /** Fails the startup. Has no effect once this node has reached the "placed" stage. */
-  void reject(String reason) {
+  /**
+   * Fails the startup, unless this node has already found a leader for each group that it needs.
+   */
+  void fail(String reason) {
     placed.completeExceptionally(new IllegalStateException(reason));
   }
 
@@ -108,7 +104,6 @@ final class StartupProgress {
     hasLeaders = true;
   }
 
-  /** Reports an attempt to balance the leaders. */
   void onBalancing(boolean isBalanced, long nanos) {
     long since = balancingSinceNanos.orElse(nanos);
     balancingSinceNanos = OptionalLong.of(since);
@@ -121,7 +116,7 @@ final class StartupProgress {
     return !placed.isDone();
   }
 
-  boolean isRejected() {
+  boolean hasFailed() {
     return placed.isCompletedExceptionally();
   }
 
@@ -137,7 +132,6 @@ final class StartupProgress {
     return balanced.isDone();
   }
 
-  /** See {@link Replicas#whenComplete}. */
   CompletionStage<Done> whenComplete() {
     return placed.thenCompose(done -> balanced);
   }

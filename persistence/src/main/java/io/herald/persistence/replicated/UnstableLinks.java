@@ -15,8 +15,7 @@ import java.util.stream.Collectors;
 final class UnstableLinks {
   /**
    * A link becomes unstable when this many polls have seen a broken connection within {@link
-   * #BREAKS_WINDOW}. It remains unstable until a whole window passes without a break, so that
-   * leadership does not move back and forth.
+   * #BREAKS_WINDOW}. It stays so until a whole window has no break, to keep leaders from flapping.
    */
   static final int BREAKS_MIN = 4;
 
@@ -27,7 +26,7 @@ final class UnstableLinks {
   private final List<Break> breaks = new ArrayList<>();
   private Set<Endpoint> unstable = Set.of();
 
-  /** Records the broken connections of one poll; returns the nodes with an unstable link. */
+  /** Records the nodes whose connection broke since the last call; returns all unstable nodes. */
   Set<Endpoint> onBreaks(Set<Endpoint> broken, long nowNanos) {
     broken.forEach(node -> breaks.add(new Break(node, nowNanos)));
     breaks.removeIf(old -> nowNanos - old.nanos() > BREAKS_WINDOW.toNanos());

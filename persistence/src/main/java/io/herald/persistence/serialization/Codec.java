@@ -126,10 +126,7 @@ public record Codec<T>(
       return value;
     }
 
-    /**
-     * Reads an element count and checks that the remaining input has at least {@code bytesEach}
-     * bytes per element.
-     */
+    /** Reads an element count, and checks that {@code bytesEach} bytes per element remain. */
     public int count(int bytesEach) {
       long count = unsigned();
       if (count > (bytes.length - position) / bytesEach) {
@@ -142,7 +139,6 @@ public record Codec<T>(
       return position == bytes.length;
     }
 
-    /** Throws if there are unread bytes. */
     public void expectEnd() {
       if (position != bytes.length) {
         throw new IllegalArgumentException(bytes.length - position + " bytes are left over");

@@ -32,13 +32,12 @@ public final class Lz4 {
 
   private Lz4() {}
 
-  /** Whether {@link #compress} tries a payload of this size. */
   public static boolean isCandidate(int bytes) {
     return bytes >= BYTES_MIN && bytes <= BYTES_MAX;
   }
 
   /** The compressed form of the remaining bytes; empty if they should be sent as they are. */
-  @SuppressWarnings("ByteBufferBackingArray") // Library.compress allocates it
+  @SuppressWarnings("ByteBufferBackingArray") // the buffer is allocated here, on the heap
   public static Optional<byte[]> compress(ByteBuffer payload) {
     int bytes = payload.remaining();
     if (!isCandidate(bytes)) {
@@ -51,7 +50,6 @@ public final class Lz4 {
             Arrays.copyOf(compressed.put(MARKER).putInt(bytes).array(), compressed.limit()));
   }
 
-  /** Whether the remaining bytes are a result of {@link #compress}. */
   public static boolean isCompressed(ByteBuffer received) {
     return received.remaining() >= HEADER_BYTES && received.get(received.position()) == MARKER;
   }
@@ -86,7 +84,7 @@ public final class Lz4 {
 
   /** A separate class, so that a node without peers never loads the LZ4 library. */
   private static final class Library {
-    /** Native code if it can be loaded, and otherwise Java. Both check all bounds. */
+    /** Uses the native library if it loads, and pure Java otherwise. Both check array bounds. */
     private static final LZ4Factory FACTORY = LZ4Factory.fastestInstance();
 
     private Library() {}

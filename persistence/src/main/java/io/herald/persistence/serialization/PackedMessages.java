@@ -71,7 +71,7 @@ public final class PackedMessages {
     for (int left = count; left > 0; left--) {
       int body = length(ahead);
       if (body <= 0 || body > ahead.remaining()) {
-        throw new IllegalArgumentException("a body of " + body + " bytes");
+        throw new IllegalArgumentException("invalid body length: " + body);
       }
       ahead.position(ahead.position() + body);
       bytes += MessageFrame.HEADER_BYTES + body;
@@ -166,9 +166,8 @@ public final class PackedMessages {
   }
 
   /**
-   * Writes partition keys as {@code count { gap after the previous run, messages, key }}.
-   *
-   * @param baseOffset the offset of the first message, at which the first gap starts
+   * Writes partition keys as {@code count { gap after the previous run, messages, key }}. The first
+   * gap starts at {@code baseOffset}.
    */
   public static void writeKeys(PartitionKeys keys, long baseOffset, VarintWriter out) {
     out.unsigned(keys.runs().size());
@@ -181,11 +180,7 @@ public final class PackedMessages {
     }
   }
 
-  /**
-   * Reads the output of {@link #writeKeys}.
-   *
-   * @throws IllegalArgumentException if a run is not within the {@code count} messages
-   */
+  /** Reads the output of {@link #writeKeys}, and throws if a run is outside the batch. */
   public static PartitionKeys readKeys(VarintReader in, long baseOffset, int count) {
     PartitionKeys.Builder keys = new PartitionKeys.Builder();
     long end = baseOffset;
@@ -193,7 +188,7 @@ public final class PackedMessages {
       long from = end + Math.min(in.unsigned(), count + 1L);
       end = from + Math.min(in.unsigned(), count + 1L);
       if (from < baseOffset || end <= from || end - baseOffset > count) {
-        throw new IllegalArgumentException("a partition key of messages that are not in the batch");
+        throw new IllegalArgumentException("a partition key refers to messages outside the batch");
       }
       keys.add(from, end, in.text());
     }
@@ -202,9 +197,7 @@ public final class PackedMessages {
 
   /**
    * Writes timestamps as {@code count { gap after the previous run, messages, difference from the
-   * previous run's first timestamp (signed) }}.
-   *
-   * @param baseOffset the offset of the first message, at which the first gap starts
+   * previous run's first timestamp (signed) }}. The first gap starts at {@code baseOffset}.
    */
   public static void writeTimestamps(Timestamps timestamps, long baseOffset, VarintWriter out) {
     out.unsigned(timestamps.runs().size());
@@ -219,11 +212,7 @@ public final class PackedMessages {
     }
   }
 
-  /**
-   * Reads the output of {@link #writeTimestamps}.
-   *
-   * @throws IllegalArgumentException if a run is not within the {@code count} messages
-   */
+  /** Reads the output of {@link #writeTimestamps}, and throws if a run is outside the batch. */
   public static Timestamps readTimestamps(VarintReader in, long baseOffset, int count) {
     Timestamps.Builder timestamps = new Timestamps.Builder();
     long end = baseOffset;
@@ -232,7 +221,7 @@ public final class PackedMessages {
       long from = end + Math.min(in.unsigned(), count + 1L);
       end = from + Math.min(in.unsigned(), count + 1L);
       if (from < baseOffset || end - baseOffset > count) {
-        throw new IllegalArgumentException("a timestamp of messages that are not in the batch");
+        throw new IllegalArgumentException("a timestamp refers to messages outside the batch");
       }
       nanos += in.signed();
       timestamps.add(from, end, nanos);

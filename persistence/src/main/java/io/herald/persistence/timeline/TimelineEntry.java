@@ -1,11 +1,9 @@
 package io.herald.persistence.timeline;
 
 /**
- * One trace event of one message.
+ * One trace event of the message at {@code offset}.
  *
- * @param offset the offset of the message
  * @param atMillis the time, in epoch milliseconds
- * @param event the event type
  * @param attempts the number of delivery attempts at that time
  * @param clientId the ID of the client that had the message in flight, as in /stats; empty if there
  *     was none

@@ -11,7 +11,6 @@ import java.util.TreeMap;
  * storage format.
  */
 public record SettingValues(SortedMap<String, String> byName) {
-  /** No settings: every default applies. */
   public static final SettingValues NONE = new SettingValues(Collections.emptySortedMap());
 
   public SettingValues {

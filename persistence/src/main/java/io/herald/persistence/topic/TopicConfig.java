@@ -5,12 +5,7 @@ import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;
 
-/**
- * The settings of a topic and its channels that differ from the defaults.
- *
- * @param topic the topic's own settings
- * @param channels the settings of the channels that have any
- */
+/** The settings of a topic and its channels that differ from the defaults. */
 public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> channels) {
   public static final TopicConfig NONE = new TopicConfig(SettingValues.NONE, Map.of());
 
@@ -27,7 +22,6 @@ public record TopicConfig(SettingValues topic, Map<ChannelName, SettingValues> c
     return withChannel(channel, of(channel).with(changes));
   }
 
-  /** A copy without a channel's settings. */
   public TopicConfig without(ChannelName channel) {
     return withChannel(channel, SettingValues.NONE);
   }

@@ -20,29 +20,20 @@ public sealed interface TopicEvent {
       this(channel, ChannelOrigin.NONE);
     }
 
-    /** A channel that is added to a topic; see {@link ChannelOrigin#from}. */
+    /** Creates the event for a new channel of an existing topic, starting at {@code from}. */
     public static ChannelCreated in(
         TopicState topic, ChannelName channel, List<PartitionOffset> from) {
-      boolean isPending = topic.spec().indexes().length > 1; // a sole partition always has to reply
+      boolean isPending = topic.spec().indexes().length > 1;
       return new ChannelCreated(channel, new ChannelOrigin(topic.revision() + 1, from, isPending));
     }
   }
 
-  /**
-   * All partitions have applied this topic revision, so channels created up to it are no longer
-   * pending; see {@link ChannelOrigin#isPending}.
-   */
+  /** All partitions have applied this topic revision, so every channel in it exists everywhere. */
   record ChannelsConfirmed(long revision) implements TopicEvent {}
 
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}
 
-  /**
-   * Partitions were added to the topic, or its keys were redistributed over its existing
-   * partitions.
-   *
-   * @param partitions the new total
-   * @param keepsKeys whether keys stay on their partitions
-   */
+  /** The topic now has this many partitions. Keys are rehashed unless {@code keepsKeys} is set. */
   record PartitionsAdded(int partitions, boolean keepsKeys) implements TopicEvent {}
 
   /** The topic was given a partition for low-priority messages. */
@@ -58,9 +49,7 @@ public sealed interface TopicEvent {
   /** A channel's settings were changed. An empty string resets a setting to its default. */
   record ChannelConfigured(ChannelName channel, SettingValues values) implements TopicEvent {}
 
-  /**
-   * The topic's shard was recovered from a lost majority, and this state replaces the stored one.
-   */
+  /** A recovery from the loss of most replicas has replaced the topic's state with this one. */
   record TopicRecovered(TopicState state) implements TopicEvent {}
 
   /** The topic was deleted; its data has not been removed yet. */

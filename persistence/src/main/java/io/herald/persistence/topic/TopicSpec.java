@@ -39,17 +39,13 @@ public record TopicSpec(
     return new TopicSpec(partitions, false);
   }
 
-  /**
-   * A copy with {@code total} partitions. Unless {@code keepsKeys} is set, keys are rehashed over
-   * all of them.
-   */
+  /** A copy with {@code total} partitions. Keys are rehashed unless {@code keepsKeys} is set. */
   public TopicSpec expanded(int total, boolean keepsKeys) {
     return keepsKeys
         ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys, hasOverflow)
         : new TopicSpec(total, isOrdered, 0, true, hasOverflow);
   }
 
-  /** The partitions after an event, which may add some. */
   public TopicSpec apply(TopicEvent event) {
     if (event instanceof TopicEvent.TopicCreated created) {
       return created.spec();
@@ -61,7 +57,7 @@ public record TopicSpec(
         : this;
   }
 
-  /** The indexes of all partitions in ascending order, including the overflow. */
+  /** The indexes of all partitions in ascending order, including the low-priority overflow one. */
   public int[] indexes() {
     int[] all = new int[partitions + (hasOverflow ? 1 : 0)];
     Arrays.setAll(all, n -> n < partitions ? n : MessageId.OVERFLOW_PARTITION);
@@ -83,7 +79,7 @@ public record TopicSpec(
         : new int[] {named};
   }
 
-  /** Whether a partition with this index exists; it may be the overflow. */
+  /** Whether this index is that of a regular partition, or of an existing overflow partition. */
   public boolean has(int index) {
     return index == MessageId.OVERFLOW_PARTITION ? hasOverflow : index >= 0 && index < partitions;
   }

@@ -52,9 +52,7 @@ public record TopicState(
     long recoveredMillis) {
 
   public enum Phase {
-    /** There is no such topic. */
     NONE,
-    /** The topic exists. */
     LIVE,
     /** The topic has been deleted; its files may still exist. */
     DELETED
@@ -66,19 +64,17 @@ public record TopicState(
 
   private static final String PERSISTENCE_ID_PREFIX = "topic|";
 
-  /** More revisions than a topic can store in one millisecond. */
+  /** An upper bound on the number of revisions that a topic can store in one millisecond. */
   private static final long REVISIONS_PER_MILLI = 1000;
 
   public static String persistenceId(TopicName name) {
     return PERSISTENCE_ID_PREFIX + name;
   }
 
-  /** Whether a persistence ID belongs to a topic. */
   public static boolean isTopic(String persistenceId) {
     return persistenceId.startsWith(PERSISTENCE_ID_PREFIX);
   }
 
-  /** The inverse of {@link #persistenceId}. */
   public static TopicName topicName(String persistenceId) {
     return new TopicName(persistenceId.substring(PERSISTENCE_ID_PREFIX.length()));
   }
@@ -88,24 +84,21 @@ public record TopicState(
     return spec.partitions();
   }
 
-  /** Whether the topic exists. */
   public boolean isLive() {
     return phase == Phase.LIVE;
   }
 
   /**
-   * Whether this state predates a recovery at the given time, in epoch milliseconds. If so, the
-   * recovery may have lost later changes to it.
+   * Whether a recovery at the given time (epoch milliseconds) may have lost changes to this state.
    */
   public boolean predates(long recoveryMillis) {
     return Math.max(incarnation, recoveredMillis) < recoveryMillis;
   }
 
   /**
-   * This state after a recovery from a lost majority, with the partitions that were found. Its
-   * revision must exceed any revision that was lost, or gateways and partitions that saw a lost
-   * revision would ignore this state. Lost revisions are unknown, so the new one is derived from
-   * the clock.
+   * This state after a recovery from the loss of most replicas. {@code found} lists the partitions
+   * that the recovery found. The new revision is derived from the clock, so that it exceeds any
+   * lost revision. Otherwise, nodes that saw a lost revision would ignore this state.
    */
   public TopicState recoveredAt(long millis, TopicSpec found) {
     long next = Math.max(revision + 1, millis * REVISIONS_PER_MILLI);
@@ -133,7 +126,7 @@ public record TopicState(
     return !channels.contains(channel) || origin(channel).revision() > since;
   }
 
-  /** The ephemeral channels that are paused, which is the only setting that they can have. */
+  /** The paused ephemeral channels. An ephemeral channel has settings only while it is paused. */
   public List<ChannelName> pausedEphemeral() {
     return config.channels().keySet().stream().filter(ChannelName::isEphemeral).toList();
   }
@@ -155,95 +148,71 @@ public record TopicState(
 
   public TopicState apply(TopicEvent event) {
     if (event instanceof TopicCreated created) {
-      TopicSpec chosen = created.spec();
-      return new TopicState(
-          Phase.LIVE,
-          created.incarnation(),
-          Set.of(),
-          false,
-          chosen,
-          TopicConfig.NONE,
-          revision + 1,
-          Map.of(),
-          recoveredMillis);
-    }
-    if (event instanceof TopicEvent.TopicRecovered recovered) {
+      return cleared(Phase.LIVE, created.incarnation(), created.spec());
+    } else if (event instanceof TopicEvent.TopicRecovered recovered) {
       return recovered.state();
-    }
-    if (event instanceof ChannelCreated created) {
+    } else if (event instanceof ChannelCreated created) {
       return withChannel(created);
-    }
-    if (event instanceof TopicEvent.ChannelsConfirmed confirmed) {
-      SortedMap<ChannelName, ChannelOrigin> all = new TreeMap<>(origins);
-      all.replaceAll(
-          (channel, origin) ->
-              origin.isConfirmedBy(confirmed.revision())
-                  ? new ChannelOrigin(origin.revision(), origin.from(), false)
-                  : origin);
-      return withChannels(new TreeSet<>(channels), all, config);
-    }
-    if (event instanceof ChannelDeleted deleted) {
+    } else if (event instanceof TopicEvent.ChannelsConfirmed confirmed) {
+      return withChannelsConfirmed(confirmed.revision());
+    } else if (event instanceof ChannelDeleted deleted) {
       return withoutChannel(deleted.channel());
-    }
-    if (event instanceof PartitionsAdded || event == TopicEvent.OverflowAdded.INSTANCE) {
-      return new TopicState(
-          phase,
-          incarnation,
-          channels,
-          paused,
-          spec.apply(event),
-          config,
-          revision + 1,
-          origins,
-          recoveredMillis);
-    }
-    if (event instanceof TopicPaused topicPaused) {
-      return new TopicState(
-          phase,
-          incarnation,
-          channels,
-          topicPaused.paused(),
-          spec,
-          config,
-          revision + 1,
-          origins,
-          recoveredMillis);
-    }
-    if (event instanceof TopicConfigured configured) {
+    } else if (event instanceof PartitionsAdded || event == TopicEvent.OverflowAdded.INSTANCE) {
+      return next(paused, spec.apply(event), config);
+    } else if (event instanceof TopicPaused topicPaused) {
+      return next(topicPaused.paused(), spec, config);
+    } else if (event instanceof TopicConfigured configured) {
       return withConfig(config.withTopic(config.topic().with(configured.values().byName())));
-    }
-    if (event instanceof ChannelConfigured configured) {
+    } else if (event instanceof ChannelConfigured configured) {
       if (!channels.contains(configured.channel()) && !configured.channel().isEphemeral()) {
         return withConfig(config); // the channel was deleted concurrently
       }
       return withConfig(config.with(configured.channel(), configured.values().byName()));
-    }
-    if (event == TopicDeleted.INSTANCE) {
-      return new TopicState(
-          Phase.DELETED,
-          incarnation,
-          Set.of(),
-          false,
-          spec,
-          TopicConfig.NONE,
-          revision + 1,
-          Map.of(),
-          recoveredMillis);
+    } else if (event == TopicDeleted.INSTANCE) {
+      return cleared(Phase.DELETED, incarnation, spec);
     }
     throw new AssertionError("unhandled " + event);
   }
 
-  TopicState withConfig(TopicConfig changed) {
+  /** The next revision, without any channels or settings. */
+  private TopicState cleared(Phase newPhase, long newIncarnation, TopicSpec newSpec) {
+    return new TopicState(
+        newPhase,
+        newIncarnation,
+        Set.of(),
+        false,
+        newSpec,
+        TopicConfig.NONE,
+        revision + 1,
+        Map.of(),
+        recoveredMillis);
+  }
+
+  private TopicState next(boolean isPaused, TopicSpec newSpec, TopicConfig newConfig) {
     return new TopicState(
         phase,
         incarnation,
         channels,
-        paused,
-        spec,
-        changed,
+        isPaused,
+        newSpec,
+        newConfig,
         revision + 1,
         origins,
         recoveredMillis);
+  }
+
+  TopicState withConfig(TopicConfig changed) {
+    return next(paused, spec, changed);
+  }
+
+  private TopicState withChannelsConfirmed(long confirmedRevision) {
+    SortedMap<ChannelName, ChannelOrigin> all = new TreeMap<>(origins);
+    all.replaceAll(
+        (channel, origin) ->
+            origin.isConfirmedBy(confirmedRevision)
+                ? new ChannelOrigin(origin.revision(), origin.from(), false)
+                : origin);
+    return withChannels(new TreeSet<>(channels), all, config);
   }
 
   private TopicState withChannel(ChannelCreated created) {

@@ -49,6 +49,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -295,6 +296,7 @@ abstract class ArchiveContract {
   }
 
   @Test
+  @Tag("long")
   void uploadsAndCopiesShareTheRateLimit() throws Exception {
     long bytes = upload("rate/1");
     var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, bytes, owner());

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class DirectoryArchiveTest extends ArchiveContract {
@@ -44,6 +45,7 @@ class DirectoryArchiveTest extends ArchiveContract {
   }
 
   @Test
+  @Tag("long")
   void throttledUploadsDelayNeitherOtherRequestsNorShutdown() throws Exception {
     long bytes = upload("before-throttled");
     var limited = new ObjectArchive(system, "archive", store, TIMEOUT, budget, 1, owner());

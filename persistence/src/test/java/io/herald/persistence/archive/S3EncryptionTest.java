@@ -13,10 +13,12 @@ import java.io.ByteArrayInputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Uploads request the configured server-side encryption. This needs no S3 server. */
+@Tag("long")
 class S3EncryptionTest {
   @ParameterizedTest
   @CsvSource({"s3, , AES256", "kms, alias/ours, aws:kms"})

@@ -8,8 +8,8 @@ import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.serialization.GoldenFilesTest;
+import io.herald.testkit.Volume;
 import java.io.NotSerializableException;
 import java.util.HexFormat;
 import java.util.List;
@@ -27,7 +27,7 @@ class CursorRecordsTest extends GoldenFilesTest {
   private static final OffsetRanges EXPIRED = OffsetRanges.of(999_001, 1_000_000);
   private static final OffsetRanges SKIPPED = OffsetRanges.of(998_000, 998_500);
 
-  /** Manifest → the object that its golden file holds. */
+  /** Manifest → the object that its golden file contains. */
   static Map<String, Object> samples() {
     Map<String, Object> samples = new TreeMap<>();
     samples.put("CursorOpened", new CursorOpened(123_456_789, 0));
@@ -67,7 +67,7 @@ class CursorRecordsTest extends GoldenFilesTest {
   @Test
   void randomBytesAreEitherReadOrRejected() {
     Random random = new Random(7);
-    for (int i = 0; i < 20_000; i++) {
+    for (int i = 0; i < Volume.reduced(20_000); i++) {
       byte[] bytes = new byte[random.nextInt(30)];
       random.nextBytes(bytes);
       bytes = random.nextBoolean() ? lowered(bytes) : bytes;
@@ -97,7 +97,7 @@ class CursorRecordsTest extends GoldenFilesTest {
             0,
             none,
             0,
-            CursorState.Counters.ZERO,
+            CursorEvent.Counters.ZERO,
             changes);
     CursorState state = CursorState.startingAt(0).apply(flush);
     assertThat(state.parked()).containsExactly(span);

@@ -8,7 +8,6 @@ import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import org.junit.jupiter.api.Test;
 
 class CursorStateTest {

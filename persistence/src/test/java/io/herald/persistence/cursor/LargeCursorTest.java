@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.management.ThreadMXBean;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.util.BitSet;
@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Cursors with many chunks, compared with naive sets. */
@@ -30,6 +31,7 @@ class LargeCursorTest {
   }
 
   @Test
+  @Tag("long")
   void rangesMaySpanBillionsOfOffsets() {
     checkRanges(5_000_001);
   }
@@ -37,7 +39,7 @@ class LargeCursorTest {
   private void checkRanges(long scale) {
     BitSet model = new BitSet();
     OffsetRanges ranges = NONE;
-    for (int step = 0; step < 600; step++) {
+    for (int step = 0; step < Volume.reduced(600); step++) {
       BitSet other = randomBits();
       OffsetRanges before = ranges;
       long[] boundsBefore = bounds(model, scale);
@@ -69,7 +71,7 @@ class LargeCursorTest {
 
   @Test
   void wholeAndSplitFlushesBehaveAsANaiveCursor() throws IOException {
-    for (int round = 0; round < 10; round++) {
+    for (int round = 0; round < Volume.reduced(10); round++) {
       BitSet finished = new BitSet();
       TreeMap<Integer, Integer> attempts = new TreeMap<>();
       CursorState state = CursorState.startingAt(0);
@@ -126,6 +128,7 @@ class LargeCursorTest {
   }
 
   @Test
+  @Tag("long")
   void theLargestCursorAndItsExpiryFitInRaftEntries() {
     OffsetRanges acked = every(1000, CursorState.RANGES_MAX);
     long readTo = 1000L * CursorState.RANGES_MAX;

@@ -2,6 +2,7 @@ package io.herald.persistence.cursor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Volume;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -20,7 +21,7 @@ class OffsetTallyTest {
     }
     assertThat(tally.contains(19_998)).isTrue();
     assertThat(tally.contains(19_997)).isFalse();
-    assertThat(tally.contains(0)).as("known one by one no more").isFalse();
+    assertThat(tally.contains(0)).as("the oldest offsets are only counted").isFalse();
   }
 
   @Test
@@ -42,7 +43,7 @@ class OffsetTallyTest {
     long floor = 0;
     boolean[] known = new boolean[200_000];
     long count = 0;
-    for (int step = 0; step < 50_000 && floor < 190_000; step++) {
+    for (int step = 0; step < Volume.reduced(50_000) && floor < 190_000; step++) {
       int offset = (int) floor + random.nextInt(2000);
       count += known[offset] ? 0 : 1;
       known[offset] = true;

@@ -3,7 +3,6 @@ package io.herald.persistence.cursor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.persistence.cursor.CursorState.PendingMessages;
 import org.junit.jupiter.api.Test;
 
 class PendingMessagesTest {

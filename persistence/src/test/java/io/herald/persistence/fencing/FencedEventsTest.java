@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
  * replays it.
  */
 class FencedEventsTest {
-  private static final int SEEDS = Volume.of(1000, 20_000);
+  private static final int SEEDS = Volume.of(200, 1000, 20_000);
   private static final List<String> EMPTY = List.of();
 
   private record Row(long sequenceNr, long clock, String manifest, Object event) {}
@@ -27,7 +27,7 @@ class FencedEventsTest {
   private final List<Row> rows = new ArrayList<>();
   private long clock;
 
-  /** An owner's actor. Its {@code state} contains the acknowledged events. */
+  /** A leader's actor. Its {@code state} contains the acknowledged events. */
   private final class Writer {
     private final FencedEvents<String, List<String>> events =
         new FencedEvents<>(FencedEventsTest::added);
@@ -35,7 +35,7 @@ class FencedEventsTest {
     private long sequenceNr;
 
     Writer(long epoch) {
-      events.ownedBy(new FakeEpoch(epoch));
+      events.stampWith(new FakeEpoch(epoch));
       recover();
     }
 
@@ -80,7 +80,7 @@ class FencedEventsTest {
   }
 
   @Test
-  void aLateFirstEventOfAFormerOwnerDoesNotAffectTheNewOwner() {
+  void aLateFirstEventOfAFormerLeaderDoesNotAffectTheNewLeader() {
     new Writer(1).write(clock++, List.of("a"));
     Writer former = new Writer(2);
     Writer present = new Writer(3);
@@ -92,7 +92,7 @@ class FencedEventsTest {
 
   /** One of several nodes continues alone and is later joined by others again. */
   @Test
-  void eventsOfASingleOwnerAreNeverLate() {
+  void eventsOfASingleLeaderAreNeverLate() {
     new Writer(0).write(clock++, List.of("a"));
     new Writer(5).write(clock++, List.of("b"));
     new Writer(0).write(clock++, List.of("c"));
@@ -103,7 +103,7 @@ class FencedEventsTest {
   }
 
   @Test
-  void aWriterWithASlowClockDoesNotReplaceTheNewOwnersLastEvent() {
+  void aWriterWithASlowClockDoesNotReplaceTheNewLeadersLastEvent() {
     Writer former = new Writer(1);
     former.write(10, List.of("a"));
     Writer present = new Writer(2);
@@ -137,7 +137,7 @@ class FencedEventsTest {
   @Test
   void eventsOfASoleLeaderAreNotStamped() {
     FencedEvents<String, List<String>> events = new FencedEvents<>(FencedEventsTest::added);
-    events.ownedBy(SoleLeader.INSTANCE);
+    events.stampWith(SoleLeader.INSTANCE);
     assertThat(events.toWrite(List.of("a"))).containsExactly("a");
     assertThat(events.manifest("a")).isEmpty();
     rows.add(new Row(1, 0, "", "a"));
@@ -147,14 +147,14 @@ class FencedEventsTest {
   }
 
   @Test
-  void theNextOwnerReadsAllAcknowledgedEvents() {
+  void theNextLeaderReadsAllAcknowledgedEvents() {
     Long only = Long.getLong("herald.lease.seed");
     for (long seed = only == null ? 0 : only; seed < (only == null ? SEEDS : only + 1); seed++) {
       play(seed);
     }
   }
 
-  /** Owners succeed each other. One write by a former owner may arrive late. */
+  /** Leaders succeed each other. One write by a former leader may arrive late. */
   private void play(long seed) {
     Random random = new Random(seed);
     rows.clear();

@@ -24,6 +24,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -161,7 +162,7 @@ class BackupTest {
   /** Unlike after a crash, a segment missing from its manifest would cause a conflict. */
   @Test
   void aManifestIsSavedWithExactlyItsSegments() throws Exception {
-    int rounds = Volume.of(8, 200);
+    int rounds = Volume.of(2, 8, 200);
     var due = new Semaphore(0);
     try (RawStore store = open("data", Durability.PROCESS)) {
       store.write(MANIFEST, 1, new byte[1]).join();
@@ -244,6 +245,7 @@ class BackupTest {
   }
 
   @Test
+  @Tag("long")
   void aDamagedOrTruncatedBackupIsRejectedAndLeavesNothing() throws Exception {
     byte[] saved;
     try (RawStore store = open("data", Durability.PROCESS)) {

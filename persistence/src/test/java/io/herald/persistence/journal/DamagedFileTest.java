@@ -29,7 +29,8 @@ import org.junit.jupiter.api.Test;
 final class DamagedFileTest {
   private static final String PID = "damaged|1";
   private static final long SEED = Long.getLong("herald.damage.seed", System.nanoTime());
-  private static final int ROUNDS = Integer.getInteger("herald.damage.rounds", Volume.of(50, 1000));
+  private static final int ROUNDS =
+      Integer.getInteger("herald.damage.rounds", Volume.of(10, 50, 1000));
 
   private static Path root;
 

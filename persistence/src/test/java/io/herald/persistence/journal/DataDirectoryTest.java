@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,6 +38,7 @@ final class DataDirectoryTest {
   }
 
   @Test
+  @Tag("long")
   void aDirectoryHeldByAnotherProcessIsRejectedWithItsPid() throws Exception {
     Path path = root.resolve("data");
     Process other = startHolder(path);

@@ -19,6 +19,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -84,6 +85,7 @@ final class EmbeddedStoreTest {
 
   @ParameterizedTest
   @EnumSource(Durability.class)
+  @Tag("long")
   void thousandsOfLogsNeedFewOpenFiles(Durability durability) {
     int count = durability == Durability.PROCESS ? 1000 : 200;
     try (RawStore store = open(durability)) {
@@ -204,7 +206,7 @@ final class EmbeddedStoreTest {
   void anIdCanBeWrittenAgainAtAnyMomentAfterItsPurge(Durability durability) throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(2);
     try (var store = new RawStore(RawStore.settings(directory, durability), storage, threads)) {
-      for (int round = 0; round < Volume.of(200, 2_000); round++) {
+      for (int round = 0; round < Volume.of(40, 200, 2_000); round++) {
         store.write("p", 1, new byte[] {1}).get(Await.limitMillis(), TimeUnit.MILLISECONDS);
         store
             .store()
@@ -300,7 +302,7 @@ final class EmbeddedStoreTest {
   void writesToALogThatIsBeingOpenedStayInOrder() {
     ExecutorService thread = Executors.newSingleThreadExecutor();
     try {
-      for (int round = 0; round < Volume.of(5_000, 50_000); round++) {
+      for (int round = 0; round < Volume.of(1_000, 5_000, 50_000); round++) {
         List<Integer> written = Collections.synchronizedList(new ArrayList<>());
         CommitStage stage =
             new CommitStage() {

@@ -18,7 +18,7 @@ final class GatheringSerializerTest {
   @TempDir Path directory;
 
   /**
-   * Frames inside a larger array, as a broker holds them.
+   * Frames inside a larger array, as a broker buffers them.
    *
    * @param isDirect whether they are passed in native memory
    */

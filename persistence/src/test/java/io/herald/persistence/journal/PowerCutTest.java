@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class PowerCutTest {
   private static final long SEED = Long.getLong("herald.powercut.seed", System.nanoTime());
   private static final int ROUNDS =
-      Integer.getInteger("herald.powercut.rounds", Volume.of(10, 100));
+      Integer.getInteger("herald.powercut.rounds", Volume.of(3, 10, 100));
 
   /** Its events may be lost, but must not leave damage. */
   private static final String LAZY = "lazy";

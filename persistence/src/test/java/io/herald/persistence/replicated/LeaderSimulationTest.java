@@ -24,6 +24,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,7 +49,7 @@ class LeaderSimulationTest {
   }
 
   @Test
-  void acknowledgedMessagesAreInTheNextOwnersLog() {
+  void acknowledgedMessagesAreInTheNextLeadersLog() {
     long first = Long.getLong("seed", System.nanoTime());
     long acknowledged = 0;
     for (long seed = first; seed < first + SEEDS; seed++) {
@@ -63,6 +64,7 @@ class LeaderSimulationTest {
   /** Otherwise the test above would prove little. */
   @ParameterizedTest
   @CsvSource({"EPOCH_CHECK, lost", "AWAIT_WRITES, out of sequence"})
+  @Tag("long")
   void theSimulationFindsTheBugIfARuleIsRemoved(Rule omitted, String violation) {
     Stream<World> runs = LongStream.range(0, 5000).mapToObj(seed -> new World(seed, omitted).run());
     assertThat(

@@ -49,7 +49,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
   private final Replicas replicas; // null: there are no others
   private final ActorSystem<Void> system;
   private final EventWriter writer;
-  private final Map<Integer, LeaderEpoch> owned = new ConcurrentHashMap<>();
+  private final Map<Integer, LeaderEpoch> epochs = new ConcurrentHashMap<>();
   private final Map<Integer, Optional<Leadership.Leader>> announced = new ConcurrentHashMap<>();
   private volatile Function<Integer, CompletionStage<Done>> flush =
       shard -> CompletableFuture.completedFuture(Done.getInstance());
@@ -227,7 +227,7 @@ herald.embedded-store.durability = process
 
   /** The leadership of the shard of a persistence ID; empty unless the machine is elected. */
   Optional<LeaderEpoch> leaderEpoch(String id) {
-    return owned.isEmpty() ? Optional.empty() : Optional.ofNullable(owned.get(shardOf(id)));
+    return epochs.isEmpty() ? Optional.empty() : Optional.ofNullable(epochs.get(shardOf(id)));
   }
 
   /** The leader at the last call of {@link #leaderChanged}. */
@@ -242,12 +242,12 @@ herald.embedded-store.durability = process
 
   @Override
   public void elected(int shard, LeaderEpoch leaderEpoch) {
-    owned.put(shard, leaderEpoch);
+    epochs.put(shard, leaderEpoch);
   }
 
   @Override
   public CompletionStage<Done> resigned(int shard) {
-    owned.remove(shard);
+    epochs.remove(shard);
     return flush.apply(shard);
   }
 

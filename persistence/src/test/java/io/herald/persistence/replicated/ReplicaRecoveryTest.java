@@ -9,7 +9,7 @@ import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.raft.AppliedState;
-import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
+import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.testkit.Await;
 import java.nio.file.Files;

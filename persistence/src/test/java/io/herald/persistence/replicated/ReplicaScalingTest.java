@@ -40,13 +40,13 @@ class ReplicaScalingTest extends ThreeMachines {
           all -> all.size() == ids.size() && all.containsAll(ids));
     }
 
-    List<Integer> holders = IntStream.range(0, 6).filter(i -> has(i, idIn(1))).boxed().toList();
-    int asked = IntStream.range(0, 6).filter(i -> !holders.contains(i)).findFirst().orElseThrow();
+    List<Integer> hosts = IntStream.range(0, 6).filter(i -> has(i, idIn(1))).boxed().toList();
+    int asked = IntStream.range(0, 6).filter(i -> !hosts.contains(i)).findFirst().orElseThrow();
     Replicas replicas = machines[asked].replicas();
-    Set<Endpoint> lost = Set.of(members.get(holders.get(0)), members.get(holders.get(1)));
-    Endpoint survivor = members.get(holders.get(2));
-    stop(holders.get(0));
-    stop(holders.get(1));
+    Set<Endpoint> lost = Set.of(members.get(hosts.get(0)), members.get(hosts.get(1)));
+    Endpoint survivor = members.get(hosts.get(2));
+    stop(hosts.get(0));
+    stop(hosts.get(1));
     Await.until(
         "the reason is known",
         LIMIT,
@@ -69,10 +69,10 @@ class ReplicaScalingTest extends ThreeMachines {
               assertThat(List.of(best.bytes(), best.lastIndex())).allMatch(number -> number > 0);
             });
     awaitReplicas(asked, 4, 4, 5, 5);
-    assertThatThrownBy(() -> start(holders.get(0))).hasMessageContaining("has been removed");
+    assertThatThrownBy(() -> start(hosts.get(0))).hasMessageContaining("has been removed");
 
     remove(asked, survivor);
-    stop(holders.get(2));
+    stop(hosts.get(2));
     awaitReplicas(asked, 6, 6, 6);
   }
 

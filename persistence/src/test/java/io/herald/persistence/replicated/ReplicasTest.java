@@ -49,6 +49,7 @@ import org.junit.jupiter.api.Test;
 
 /** Data stored on one machine reaches all of them and survives the failure of any one. */
 @Order(1)
+@Tag("long")
 class ReplicasTest extends ThreeMachines {
 
   /** Two machines are permanently lost, and a power failure has destroyed the third one's store. */
@@ -88,7 +89,6 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  @Tag("long")
   void aDamagedLogIsRepairedBeforeItIsRead() throws Exception {
     String[] all =
         IntStream.rangeClosed(1, 50).mapToObj(i -> i + "x".repeat(100)).toArray(String[]::new);
@@ -192,7 +192,6 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  @Tag("long")
   void aFullMachineFailsOverOnlyIfAllOthersHaveSpace() throws Exception {
     store(1, "one");
     lead(0);
@@ -358,7 +357,6 @@ class ReplicasTest extends ThreeMachines {
 
   /** A node that was offline can simply copy the store. */
   @Test
-  @Tag("long")
   void aStoreThatHasBecomeSmallNeedsNoLongLog() throws Exception {
     String consumed = "segment|orders|1|0|2";
     stop(1);
@@ -382,7 +380,6 @@ class ReplicasTest extends ThreeMachines {
 
   /** The leader's replica turns out to be damaged; the next leader sends its Raft log instead. */
   @Test
-  @Tag("long")
   void aMachineLacksNothingAfterItHasCopiedHalfOfTheStore() throws Exception {
     String rest = "segment|orders|1|0|2";
     stop(1);
@@ -453,7 +450,6 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  @Tag("long")
   void aReplicaIsNotConsideredCompleteWithoutALeader() throws Exception {
     store(1, "one");
     Await.until("all is there", () -> isInSync(2));
@@ -469,7 +465,6 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  @Tag("long")
   void aReplicaThatMakesNoProgressIsReportedUntilItHasCaughtUp() {
     store(1, "one");
     int leader = home(ID);
@@ -581,7 +576,6 @@ class ReplicasTest extends ThreeMachines {
 
   /** Ratis would fail to read them and truncate the log. */
   @Test
-  @Tag("long")
   void largeEventsSurviveARestartWithALowerLimit() throws Exception {
     for (int limit : new int[] {12 << 20, 1 << 20}) {
       for (int i = 0; i < machines.length; i++) {
@@ -607,7 +601,6 @@ class ReplicasTest extends ThreeMachines {
    * forever.
    */
   @Test
-  @Tag("long")
   void changesFailIfTheOnlyFollowerAcceptsNoEntries() throws Exception {
     store(1, "a");
     awaitEvents(machines[2], "a");
@@ -618,8 +611,8 @@ class ReplicasTest extends ThreeMachines {
             field(
                 field(field(field(machines[2].replicas(), "server"), "transport"), "incoming"),
                 "turns");
-    List<Semaphore> held = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
-    held.forEach(Semaphore::acquireUninterruptibly); // like a stalled disk
+    List<Semaphore> locks = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
+    locks.forEach(Semaphore::acquireUninterruptibly); // like a stalled disk
     CompletableFuture<?> sameNumber;
     try {
       var sent = machines[0].write(ID, 2, "b");
@@ -627,7 +620,7 @@ class ReplicasTest extends ThreeMachines {
       assertThat(machines[0].leaderEpoch(ID).orElseThrow().awaitWrites()).isNotDone();
       sameNumber = machines[0].write(ID, 2, "other");
     } finally {
-      held.forEach(Semaphore::release);
+      locks.forEach(Semaphore::release);
     }
     awaitEvents(machines[2], "a", "b"); // the outcome was unknown
     assertThat(sameNumber).failsWithin(LIMIT).withThrowableOfType(ExecutionException.class);

@@ -25,16 +25,16 @@ class StartupProgressTest {
   }
 
   @Test
-  void aRejectionFailsTheStartup() {
-    startup.reject("another cluster");
+  void aFatalReasonFailsTheStartup() {
+    startup.fail("another cluster");
     assertThat(startup.whenComplete()).isCompletedExceptionally();
   }
 
   @Test
-  void aPlacedNodeCannotBeRejected() {
+  void thePlacedStageCannotFail() {
     assertThat(startup.onGroups(List.of(new Group(true, false, false)), 0)).isFalse();
-    startup.reject("another cluster");
-    assertThat(startup.isRejected()).isFalse();
+    startup.fail("another cluster");
+    assertThat(startup.hasFailed()).isFalse();
   }
 
   @Test

@@ -150,13 +150,13 @@ abstract class ThreeMachines {
         () -> "machine " + leader + " leads",
         UNTIL_FIT,
         () -> {
-          int owner = owner(id);
-          if (owner >= 0 && owner != leader) {
-            Machine from = machines[owner];
+          int current = currentLeader(id);
+          if (current >= 0 && current != leader) {
+            Machine from = machines[current];
             var unused =
                 succeeds(from.leadership().transfer(from.shardOf(id), members.get(leader)));
           }
-          return owner == leader;
+          return current == leader;
         });
   }
 
@@ -165,7 +165,7 @@ abstract class ThreeMachines {
   }
 
   /** The running machine that has been elected for a persistence ID; −1 if there is none. */
-  private int owner(String id) {
+  private int currentLeader(String id) {
     return IntStream.range(0, machines.length)
         .filter(i -> machines[i] != null && machines[i].leaderEpoch(id).isPresent())
         .findFirst()
@@ -322,6 +322,6 @@ abstract class ThreeMachines {
 
   /** The machine that leads the group of a persistence ID; only three of five have a replica. */
   int home(String id) {
-    return Await.until("a machine leads", LIMIT, () -> owner(id), home -> home >= 0);
+    return Await.until("a machine leads", LIMIT, () -> currentLeader(id), home -> home >= 0);
   }
 }

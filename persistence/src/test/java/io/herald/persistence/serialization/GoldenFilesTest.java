@@ -4,6 +4,7 @@ import io.herald.persistence.RecordSerializer;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -23,7 +24,7 @@ public abstract class GoldenFilesTest {
    * The golden files of one family.
    *
    * @param directory contains the files
-   * @param samples for each manifest, the object that its file holds
+   * @param samples for each manifest, the object that its file contains
    */
   protected GoldenFilesTest(String directory, Map<String, Object> samples) {
     this.directory = directory;
@@ -43,6 +44,7 @@ public abstract class GoldenFilesTest {
 
   @ParameterizedTest
   @MethodSource("files")
+  @Tag("long")
   protected void damagedBytesAreEitherReadOrRejected(String file) throws IOException {
     GoldenFile.checkDamage(serializer, directory, file);
   }

@@ -20,7 +20,7 @@ class TimelineTest extends GoldenFilesTest {
                   500, 1_800_000_000_005L, MessageEvent.TIMED_OUT, 65_535, "me", "h:1")),
           10_000);
 
-  /** Manifest → the object that its golden file holds. */
+  /** Manifest → the object that its golden file contains. */
   static Map<String, Object> samples() {
     return Map.of(
         "TimelineAppended", APPENDED, "Timeline", new Timeline(List.of(APPENDED, APPENDED)));

@@ -27,7 +27,7 @@ class TopicRecordsTest extends GoldenFilesTest {
   private static final SettingValues VALUES =
       SettingValues.of(Map.of("retention-age", "1h", "when-full", "reject"));
 
-  /** Manifest → the object that its golden file holds. */
+  /** Manifest → the object that its golden file contains. */
   static Map<String, Object> samples() {
     return Map.ofEntries(
         entry("TopicCreated", new TopicCreated(1_800_000_000_000L, new TopicSpec(3, true))),

@@ -1,6 +1,5 @@
 package io.herald.protocol.command;
 
-import io.herald.protocol.command.CommandDecoder.Limits;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.DedupKey;
@@ -114,6 +113,20 @@ public sealed interface ClientCommand {
         return failure;
       }
     }
+
+    /**
+     * A partially received publish.
+     *
+     * @param kind determines the error code if it is rejected
+     * @param bodyBytes the body size known so far, including the headers that options add
+     */
+    public record Unfinished(
+        String command,
+        Kind kind,
+        TopicName topic,
+        boolean hasHeaders,
+        int bodyBytes,
+        int messages) {}
 
     @Override
     public String word() {
@@ -261,17 +274,19 @@ public sealed interface ClientCommand {
       };
     }
 
-    /** The maximum number of bytes before the body. */
-    int bytesMax(Limits limits) {
-      return switch (this) {
-        case NOTHING -> 0;
-        case HEADERS -> Short.BYTES + limits.headerBytesMax() + VisitedSites.EXEMPT_BYTES_MAX;
-        case TRACE_ID -> Long.BYTES;
-      };
+    /** The maximum size of a message with this prefix, in bytes. */
+    int messageBytesMax(CommandLimits limits) {
+      int prefixBytesMax =
+          switch (this) {
+            case NOTHING -> 0;
+            case HEADERS -> Short.BYTES + limits.headerBytesMax() + VisitedSites.EXEMPT_BYTES_MAX;
+            case TRACE_ID -> Long.BYTES;
+          };
+      return prefixBytesMax + limits.messageBytesMax();
     }
 
     /** A pipe must be able to add its header to a message that is at the limit. */
-    private static boolean areTooBig(byte[] array, int from, int length, Limits limits) {
+    private static boolean areTooBig(byte[] array, int from, int length, CommandLimits limits) {
       int excess = length - limits.headerBytesMax();
       return excess > 0
           && excess
@@ -283,7 +298,7 @@ public sealed interface ClientCommand {
      *
      * @param size the combined size of the prefix and body
      */
-    String json(String command, byte[] array, int at, int size, Limits limits)
+    String json(String command, byte[] array, int at, int size, CommandLimits limits)
         throws ProtocolException {
       if (this == NOTHING) {
         return "";

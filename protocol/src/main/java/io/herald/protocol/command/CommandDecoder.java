@@ -5,14 +5,13 @@ import static io.herald.protocol.command.CommandLine.invalid;
 import static io.herald.protocol.command.CommandLine.printable;
 
 import io.herald.protocol.command.ClientCommand.Auth;
-import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Cls;
 import io.herald.protocol.command.ClientCommand.Fin;
 import io.herald.protocol.command.ClientCommand.Identify;
 import io.herald.protocol.command.ClientCommand.InvalidReq;
 import io.herald.protocol.command.ClientCommand.Nop;
 import io.herald.protocol.command.ClientCommand.Publish;
-import io.herald.protocol.command.ClientCommand.Publish.Kind;
+import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.command.ClientCommand.Rdy;
 import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.ClientCommand.Sub;
@@ -37,51 +36,6 @@ import java.util.Optional;
  * {@link #retain} the incomplete remainder before the chunk's array is reused.
  */
 public final class CommandDecoder {
-  /**
-   * Limits on client input.
-   *
-   * @param lineBytesMax longest command line in bytes, LF included; nsqd's is 16 KiB
-   * @param messageBytesMax largest message body in bytes (nsqd {@code --max-msg-size})
-   * @param bodyBytesMax largest command body in bytes (nsqd {@code --max-body-size})
-   * @param headerBytesMax largest header size per message in bytes (Herald {@code
-   *     --max-header-size})
-   * @param readyCountMax largest RDY (nsqd {@code --max-rdy-count})
-   * @param deferMillisMax longest DPUB delay in milliseconds (nsqd {@code --max-req-timeout})
-   */
-  public record Limits(
-      int lineBytesMax,
-      int messageBytesMax,
-      int bodyBytesMax,
-      int headerBytesMax,
-      int readyCountMax,
-      long deferMillisMax) {
-
-    /** Largest message with its prefix, in bytes. */
-    int messageBytesMax(BodyPrefix prefix) {
-      return messageBytesMax + prefix.bytesMax(this);
-    }
-  }
-
-  /**
-   * A partially received publish.
-   *
-   * @param kind determines the error code if it is rejected
-   * @param bodyBytes the body size known so far, including the headers that options add
-   */
-  public record Unfinished(
-      String command,
-      Kind kind,
-      TopicName topic,
-      boolean hasHeaders,
-      int bodyBytes,
-      int messages) {}
-
-  /**
-   * Maximum body size of IDENTIFY and AUTH, which unauthenticated clients can send. nsqd applies
-   * the PUB limit.
-   */
-  public static final int INTRODUCTION_BYTES_MAX = 64 << 10;
-
   private static final int FIN_AND_SPACE = 'F' << 24 | 'I' << 16 | 'N' << 8 | ' ';
   private static final int FIN_LINE_BYTES = Integer.BYTES + MessageId.LENGTH + 1;
 
@@ -91,7 +45,7 @@ public final class CommandDecoder {
   /** The commands that are followed by a message ID. */
   private static final List<Word> WITH_ID = List.of(Word.FIN, Word.REQ, Word.TOUCH);
 
-  private final Limits limits;
+  private final CommandLimits limits;
 
   private final InputBuffer input = new InputBuffer();
   private final CommandLine line = new CommandLine();
@@ -100,13 +54,13 @@ public final class CommandDecoder {
   private int readyCountMax;
   private boolean hasBinaryIds; // since one of Youzan's forms of SUB
 
-  public CommandDecoder(Limits limits) {
+  public CommandDecoder(CommandLimits limits) {
     this.limits = limits;
     this.publishes = new PublishDecoder(limits, input);
     this.readyCountMax = limits.readyCountMax();
   }
 
-  /** Replaces {@link Limits#readyCountMax} with the limit that the client has negotiated. */
+  /** Replaces {@link CommandLimits#readyCountMax} with the limit that the client has negotiated. */
   public void readyCountMax(int count) {
     readyCountMax = count;
   }
@@ -156,7 +110,7 @@ public final class CommandDecoder {
     return input.end() - input.at();
   }
 
-  /** The size of the array that holds the unparsed bytes. */
+  /** The size of the array that contains the unparsed bytes. */
   int capacity() {
     return input.array().length;
   }
@@ -255,8 +209,8 @@ public final class CommandDecoder {
     }
     ClientCommand command =
         switch (word) {
-          case FIN -> new Fin(heldId(word, phase, 2));
-          case TOUCH -> new Touch(heldId(word, phase, 2));
+          case FIN -> new Fin(messageId(word, phase, 2));
+          case TOUCH -> new Touch(messageId(word, phase, 2));
           case REQ -> req(phase);
           case RDY -> rdy(phase);
           case SUB -> sub(word, Sub.Kind.SUB, phase);
@@ -297,7 +251,7 @@ public final class CommandDecoder {
   }
 
   private ClientCommand req(SessionPhase phase) throws ProtocolException {
-    long id = heldId(Word.REQ, phase, 3);
+    long id = messageId(Word.REQ, phase, 3);
     long delayMillis = line.number(2);
     if (delayMillis < 0) {
       throw invalid("REQ could not parse timeout " + printable(line.text(2)));
@@ -371,8 +325,8 @@ public final class CommandDecoder {
     if (word == Word.AUTH && line.count() != 1) {
       throw invalid("AUTH invalid number of parameters");
     }
-    int size =
-        input.bodySize(word, bodyAt, Math.min(INTRODUCTION_BYTES_MAX, limits.bodyBytesMax()));
+    int bytesMax = Math.min(CommandLimits.INTRODUCTION_BYTES_MAX, limits.bodyBytesMax());
+    int size = input.bodySize(word, bodyAt, bytesMax);
     if (size < 0 || !input.has(bodyAt + 4, size)) {
       return null;
     }
@@ -382,7 +336,7 @@ public final class CommandDecoder {
         : new Identify(input.array(), bodyAt + 4, size);
   }
 
-  private long heldId(Word word, SessionPhase phase, int parameters) throws ProtocolException {
+  private long messageId(Word word, SessionPhase phase, int parameters) throws ProtocolException {
     require(phase != SessionPhase.CONNECTED, word);
     if (line.count() < parameters) {
       throw invalid(word + " insufficient number of params");

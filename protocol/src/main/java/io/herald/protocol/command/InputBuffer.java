@@ -43,12 +43,12 @@ final class InputBuffer {
   }
 
   void feed(byte[] chunk, int from, int to) {
-    int held = end - at;
+    int buffered = end - at;
     int added = to - from;
-    if (held <= Math.min(from, added)) { // copies the smaller part, and allocates nothing
-      System.arraycopy(array, at, chunk, from - held, held);
+    if (buffered <= Math.min(from, added)) { // copies the smaller part, and allocates nothing
+      System.arraycopy(array, at, chunk, from - buffered, buffered);
       array = chunk;
-      at = from - held;
+      at = from - buffered;
       end = to;
       owned = false;
       return;
@@ -79,24 +79,26 @@ final class InputBuffer {
   }
 
   /** Only a large publish has reserved memory for doubling; other input is charged by length. */
-  private static int capacityFor(int held) {
-    return held
-        + (held > CommandDecoder.INTRODUCTION_BYTES_MAX ? Math.min(held, 1 << 20) : held / 8);
+  private static int capacityFor(int buffered) {
+    return buffered
+        + (buffered > CommandLimits.INTRODUCTION_BYTES_MAX
+            ? Math.min(buffered, 1 << 20)
+            : buffered / 8);
   }
 
   private void makeRoom(int bytes) {
     if (owned && end + bytes <= array.length) {
       return;
     }
-    int held = end - at;
+    int buffered = end - at;
     byte[] target = array;
-    if (!owned || held + bytes > array.length) {
-      target = new byte[Math.max(held + bytes, capacityFor(held))];
+    if (!owned || buffered + bytes > array.length) {
+      target = new byte[Math.max(buffered + bytes, capacityFor(buffered))];
     }
-    System.arraycopy(array, at, target, 0, held);
+    System.arraycopy(array, at, target, 0, buffered);
     array = target;
     at = 0;
-    end = held;
+    end = buffered;
     owned = true;
   }
 

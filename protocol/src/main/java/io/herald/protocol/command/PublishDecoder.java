@@ -7,9 +7,8 @@ import static io.herald.protocol.command.CommandLine.printable;
 import io.herald.protocol.command.ClientCommand.BodyPrefix;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.Publish.Kind;
+import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
-import io.herald.protocol.command.CommandDecoder.Limits;
-import io.herald.protocol.command.CommandDecoder.Unfinished;
 import io.herald.protocol.command.CommandLine.Word;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
@@ -48,7 +47,7 @@ final class PublishDecoder {
 
   private static final String PUB = "PUB ";
 
-  private final Limits limits;
+  private final CommandLimits limits;
   private final InputBuffer input;
   private final MpubScan mpubScan = new MpubScan();
   private Unfinished unfinished;
@@ -57,7 +56,7 @@ final class PublishDecoder {
   private boolean isAtLastTopic; // whether the current command publishes to it
   private byte[] lastPubLine; // a PUB of lastTopic without options, LF included
 
-  PublishDecoder(Limits limits, InputBuffer input) {
+  PublishDecoder(CommandLimits limits, InputBuffer input) {
     this.limits = limits;
     this.input = input;
   }
@@ -243,7 +242,7 @@ final class PublishDecoder {
       throw new ProtocolException(
           ErrorCode.E_BAD_MESSAGE, word + " invalid message body size " + size);
     }
-    int bytesMax = limits.messageBytesMax(word.prefix);
+    int bytesMax = word.prefix.messageBytesMax(limits);
     if (size > bytesMax) {
       throw ProtocolException.tooBig(
           ErrorCode.E_BAD_MESSAGE, word + " message too big " + size + " > " + bytesMax);
@@ -333,7 +332,7 @@ final class PublishDecoder {
     }
 
     /** Scans the available input and returns whether all messages have arrived. */
-    boolean advance(InputBuffer input, int countAt, Limits limits, BodyPrefix prefix)
+    boolean advance(InputBuffer input, int countAt, CommandLimits limits, BodyPrefix prefix)
         throws ProtocolException {
       if (position == 0) {
         if (!input.has(countAt, 4)) {
@@ -347,7 +346,7 @@ final class PublishDecoder {
         if (!input.has(sizeAt, 4)) {
           return false;
         }
-        int size = checkedSize(input.int32(sizeAt), limits.messageBytesMax(prefix));
+        int size = checkedSize(input.int32(sizeAt), prefix.messageBytesMax(limits));
         if (!input.has(sizeAt + 4, size)) {
           neededBytes = 8 + 4 * seen + bodyBytes + size;
           return false;
@@ -363,7 +362,7 @@ final class PublishDecoder {
       return true;
     }
 
-    private static int checkedCount(int count, Limits limits) throws ProtocolException {
+    private static int checkedCount(int count, CommandLimits limits) throws ProtocolException {
       // nsqd's bound: 4 bytes of count, then at least 5 bytes a message
       if (count <= 0 || count > (limits.bodyBytesMax() - 4) / 5) {
         throw new ProtocolException(ErrorCode.E_BAD_BODY, "MPUB invalid message count " + count);

@@ -7,7 +7,8 @@ import java.security.NoSuchAlgorithmException;
 
 /**
  * The deduplication key that a publisher attaches to a publish so that duplicates can be detected.
- * It holds 128 bits of the key's SHA-256 hash, so its size does not depend on the key's length.
+ * It consists of 128 bits of the key's SHA-256 hash, so its size does not depend on the key's
+ * length.
  */
 public record DedupKey(long high, long low) {
   /** Maximum size of a deduplication key or a partition key, in bytes of UTF-8. */

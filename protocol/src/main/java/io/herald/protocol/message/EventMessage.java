@@ -141,11 +141,11 @@ public record EventMessage(Map<String, String> attributes, boolean isStructured,
       }
     }
     byte[] json = Headers.encode(all);
-    return json.length <= bytesMax
-        ? new Stored(new String(json, UTF_8), body)
-        : new Stored(
-            fitting(others, bytesMax),
-            isStructured ? body : CloudEvents.withData(attributes, body));
+    if (json.length <= bytesMax) {
+      return new Stored(new String(json, UTF_8), body);
+    }
+    return new Stored(
+        fitting(others, bytesMax), isStructured ? body : CloudEvents.withData(attributes, body));
   }
 
   /** The headers with the attributes that fit: the standard ones first, and short before long. */

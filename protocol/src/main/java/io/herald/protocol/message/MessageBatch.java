@@ -12,7 +12,7 @@ import java.util.Optional;
  *
  * @param baseOffset offset of the first message
  * @param count the number of messages, at least 1
- * @param bytes holds the frames from {@code from} to {@code to}
+ * @param bytes contains the frames from {@code from} to {@code to}
  */
 public record MessageBatch(
     long baseOffset,

@@ -27,7 +27,7 @@ public final class MessageId {
   public static final int PARTITION_MAX = (1 << 15) - 1;
 
   /**
-   * The index of the partition that holds a topic's low-priority messages. It is the same in every
+   * The index of the partition that stores a topic's low-priority messages. It is the same in every
    * topic, and follows the 1,024 partitions that a topic can have.
    */
   public static final int OVERFLOW_PARTITION = 1024;

@@ -206,7 +206,7 @@ public final class LogMessages {
 
   private void add(ByteString encoded) throws IOException {
     if (totalBytes >= TOTAL_BYTES_MAX || batches >= BATCHES_MAX) {
-      throw new Unfit("exceeds the messages or services for one request; send smaller batches");
+      throw new Unfit("exceeds the size or service limit of a request; send smaller batches");
     }
     byte[] resource = piece(1);
     byte[] scope = piece(2);

@@ -26,7 +26,7 @@ class BinaryIdTest {
   }
 
   private static List<ClientCommand> decode(String input, int chunk) throws ProtocolException {
-    CommandDecoder decoder = new CommandDecoder(new CommandDecoder.Limits(99, 99, 99, 99, 99, 99));
+    CommandDecoder decoder = new CommandDecoder(new CommandLimits(99, 99, 99, 99, 99, 99));
     List<ClientCommand> commands = new ArrayList<>();
     SessionPhase phase = SessionPhase.CONNECTED;
     for (int at = 0; at < input.length(); at += chunk) {

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Each command's checks, in nsqd's order (NSQ protocol, commands). */
 class CommandDecoderTest {
   private static final String ID = "0003000000000abc";
-  private static final String HELD = Long.toString(0x0003_0000_0000_0abcL);
+  private static final String DECIMAL_ID = Long.toString(0x0003_0000_0000_0abcL);
 
   private static List<String> decoded(SessionPhase phase, byte[]... commands) {
     int size = Arrays.stream(commands).mapToInt(command -> command.length).sum();
@@ -60,7 +60,7 @@ class CommandDecoderTest {
   @ParameterizedTest
   @ValueSource(ints = {100, 4096, 65_536})
   void theBufferStaysCloseToTheUnparsedBytes(int chunkBytes) throws ProtocolException {
-    var decoder = new CommandDecoder(new CommandDecoder.Limits(16_384, 1 << 20, 1 << 20, 0, 1, 0));
+    var decoder = new CommandDecoder(new CommandLimits(16_384, 1 << 20, 1 << 20, 0, 1, 0));
     byte[] large = withBody(new byte[1_000_000], "PUB", "t");
     byte[] identify = withBody(new byte[60_000], "IDENTIFY");
     byte[] all =
@@ -76,9 +76,9 @@ class CommandDecoderTest {
         commands++;
       }
       decoder.retain();
-      int held = decoder.bufferedBytes();
-      int spare = decoder.unfinished() == null ? held / 8 : held;
-      assertThat(decoder.capacity()).isLessThanOrEqualTo(held + spare + 1024);
+      int buffered = decoder.bufferedBytes();
+      int spare = decoder.unfinished() == null ? buffered / 8 : buffered;
+      assertThat(decoder.capacity()).isLessThanOrEqualTo(buffered + spare + 1024);
     }
     assertThat(commands).isEqualTo(2);
     assertThat(decoder.bufferedBytes()).isEqualTo(1);
@@ -118,9 +118,9 @@ class CommandDecoderTest {
             "Rdy[count=100]",
             "Rdy[count=1]",
             "Rdy[count=0]",
-            "Fin[id=" + HELD + "]",
-            "Req[id=" + HELD + ", delayMillis=5000, why=, isDead=false]",
-            "Touch[id=" + HELD + "]",
+            "Fin[id=" + DECIMAL_ID + "]",
+            "Req[id=" + DECIMAL_ID + ", delayMillis=5000, why=, isDead=false]",
+            "Touch[id=" + DECIMAL_ID + "]",
             "Cls[]");
   }
 
@@ -288,8 +288,8 @@ class CommandDecoderTest {
     assertThat(decoded(CLOSING, line("RDY", "junk"), line("FIN", ID), line("REQ", ID, "0")))
         .containsExactly(
             "Nop[]",
-            "Fin[id=" + HELD + "]",
-            "Req[id=" + HELD + ", delayMillis=0, why=, isDead=false]");
+            "Fin[id=" + DECIMAL_ID + "]",
+            "Req[id=" + DECIMAL_ID + ", delayMillis=0, why=, isDead=false]");
   }
 
   @Test
@@ -297,12 +297,12 @@ class CommandDecoderTest {
     assertThat(decoded(CONNECTED, withBody(bytes("x"), "DPUB", "t", "5001")))
         .containsExactly("E_INVALID DPUB timeout 5001 out of range 0-5000");
     assertThat(decoded(SUBSCRIBED, line("REQ", ID, "5001")))
-        .containsExactly("Req[id=" + HELD + ", delayMillis=5001, why=, isDead=false]");
+        .containsExactly("Req[id=" + DECIMAL_ID + ", delayMillis=5001, why=, isDead=false]");
   }
 
   @Test
   void reqMayIncludeAReason() {
-    String req = "Req[id=" + HELD + ", delayMillis=7, why=";
+    String req = "Req[id=" + DECIMAL_ID + ", delayMillis=7, why=";
     assertThat(
             decoded(
                 SUBSCRIBED,
@@ -327,7 +327,7 @@ class CommandDecoderTest {
   void anUnknownReqOptionIsReported() {
     String invalid =
         "InvalidReq[id="
-            + HELD
+            + DECIMAL_ID
             + ", problem=unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded]";
     assertThat(
             decoded(
@@ -352,8 +352,7 @@ class CommandDecoderTest {
   @ParameterizedTest
   @ValueSource(strings = {"PUB", "MPUB"})
   void optionsAreNotParsedForEveryChunkOfTheBody(String word) throws ProtocolException {
-    var decoder =
-        new CommandDecoder(new CommandDecoder.Limits(16_384, 4096, 1 << 20, 16_384, 1, 0));
+    var decoder = new CommandDecoder(new CommandLimits(16_384, 4096, 1 << 20, 16_384, 1, 0));
     int bytes = 2000;
     String value = "v".repeat(8000);
     byte[] body = ByteBuffer.allocate(bytes).putInt(1).putInt(bytes - 8).array();
@@ -377,7 +376,7 @@ class CommandDecoderTest {
   void hugeNumbersDoNotOverflow() {
     assertThat(decoded(SUBSCRIBED, line("REQ", ID, "99999999999999999999999")))
         .containsExactly(
-            "Req[id=" + HELD + ", delayMillis=9223372036854775807, why=, isDead=false]");
+            "Req[id=" + DECIMAL_ID + ", delayMillis=9223372036854775807, why=, isDead=false]");
     assertThat(decoded(SUBSCRIBED, line("RDY", "18446744073709551617")))
         .containsExactly("E_INVALID RDY count 9223372036854775807 out of range 0-100");
   }

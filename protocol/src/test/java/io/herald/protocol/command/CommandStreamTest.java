@@ -63,7 +63,7 @@ class CommandStreamTest {
         return seen;
       }
       if (decoder.bufferedBytes() > BUFFERED_MAX) {
-        throw new AssertionError("holds " + decoder.bufferedBytes() + " bytes");
+        throw new AssertionError("buffers " + decoder.bufferedBytes() + " bytes");
       }
       decoder.retain();
       Arrays.fill(chunk, (byte) 0xee);

@@ -6,7 +6,6 @@ import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Identify;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
-import io.herald.protocol.command.CommandDecoder.Limits;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.Headers;
 import java.nio.ByteBuffer;
@@ -17,7 +16,7 @@ import java.util.OptionalLong;
 /** Renders a decoder's output as text, for comparison. */
 final class Decoding {
   /** Small enough that tests reach every limit. */
-  static final Limits SMALL = new Limits(80, 50, 120, 20, 100, 5000);
+  static final CommandLimits SMALL = new CommandLimits(80, 50, 120, 20, 100, 5000);
 
   private Decoding() {}
 

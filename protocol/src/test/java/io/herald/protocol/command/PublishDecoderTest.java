@@ -2,7 +2,6 @@ package io.herald.protocol.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.protocol.command.CommandDecoder.Limits;
 import io.herald.protocol.command.CommandLine.Word;
 import io.herald.protocol.error.ProtocolException;
 import java.nio.charset.StandardCharsets;
@@ -12,7 +11,7 @@ class PublishDecoderTest {
   @Test
   void anIncompletePublishReportsItsSizeUntilItsBodyHasArrived() throws ProtocolException {
     InputBuffer input = new InputBuffer();
-    PublishDecoder decoder = new PublishDecoder(new Limits(100, 100, 100, 100, 1, 0), input);
+    PublishDecoder decoder = new PublishDecoder(new CommandLimits(100, 100, 100, 100, 1, 0), input);
     byte[] start = "PUB t\n\0\0\0\2a".getBytes(StandardCharsets.US_ASCII);
     input.feed(start, 0, start.length);
     CommandLine line = new CommandLine();

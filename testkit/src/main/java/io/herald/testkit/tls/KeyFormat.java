@@ -31,7 +31,8 @@ public enum KeyFormat {
     PrivateKey key = pair.getPrivate();
     boolean curve = key instanceof ECPrivateKey;
     if (this != PKCS8 && curve != (this != PKCS1)) {
-      throw new IllegalArgumentException(this + " cannot hold a key of type " + key.getAlgorithm());
+      throw new IllegalArgumentException(
+          this + " cannot store a key of type " + key.getAlgorithm());
     }
     try {
       return switch (this) {

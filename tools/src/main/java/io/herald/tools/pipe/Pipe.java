@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Moves items from an input through steps to an output. An item is acknowledged only after the
  * output has stored it. Failed items are retried later; permanently rejected items are returned to
- * the input, which saves them. While the output is unreachable, the pipe holds its items and
+ * the input, which saves them. While the output is unreachable, the pipe keeps its items and
  * retries. Items with the same key are written in the order in which the input offers them.
  */
 public final class Pipe implements AutoCloseable {
@@ -400,14 +400,14 @@ public final class Pipe implements AutoCloseable {
   }
 
   /**
-   * Retries the failed items of a batch later, without holding up the others. Only new items can
+   * Retries the failed items of a batch later, without delaying the others. Only new items can
    * begin an outage; otherwise, the retries of a few bad ones would pause the pipe again and again.
    */
   private CompletionStage<Done> setAside(List<Item> batch, List<Item> failed, int retries) {
-    List<Item> held = failed.stream().filter(item -> !giveBack(item)).toList();
-    if (!held.isEmpty()) {
+    List<Item> toRetry = failed.stream().filter(item -> !giveBack(item)).toList();
+    if (!toRetry.isEmpty()) {
       setAside.removeIf(Pipe::hasSucceeded);
-      setAside.add(again(held, retries, Duration.ZERO).toCompletableFuture());
+      setAside.add(again(toRetry, retries, Duration.ZERO).toCompletableFuture());
     }
     boolean isOutage =
         retries == 0
@@ -462,10 +462,10 @@ public final class Pipe implements AutoCloseable {
           retries,
           reason instanceof Output.RetryLaterException later ? later.delay() : Duration.ZERO);
     }
-    List<Item> held = settleUnstored(failures);
+    List<Item> toRetry = settleUnstored(failures);
     confirm(items, failures);
-    if (!held.isEmpty()) {
-      return again(held, retries, Duration.ZERO);
+    if (!toRetry.isEmpty()) {
+      return again(toRetry, retries, Duration.ZERO);
     }
     boolean isTaking =
         failures.size() < items.size() || failures.stream().anyMatch(Output.Failure::isFinal);
@@ -474,7 +474,7 @@ public final class Pipe implements AutoCloseable {
 
   /** Returns the items that the pipe itself must retry. */
   private List<Item> settleUnstored(List<Output.Failure> failures) {
-    List<Item> held = new ArrayList<>();
+    List<Item> toRetry = new ArrayList<>();
     for (Output.Failure unstored : failures) {
       if (unstored.isSkipped()) {
         skipped.increment();
@@ -484,15 +484,15 @@ public final class Pipe implements AutoCloseable {
       } else {
         failedAttempts.increment();
         if (!giveBack(unstored.item())) {
-          held.add(unstored.item());
+          toRetry.add(unstored.item());
         }
       }
     }
     failures.stream()
         .filter(unstored -> !unstored.isSkipped())
         .findFirst()
-        .ifPresent(first -> warn("rejected messages: " + first.reason()));
-    return held;
+        .ifPresent(first -> warn("did not store some messages: " + first.reason()));
+    return toRetry;
   }
 
   /**

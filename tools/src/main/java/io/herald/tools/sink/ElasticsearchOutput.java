@@ -185,17 +185,17 @@ public final class ElasticsearchOutput implements Output {
   @Override
   public CompletionStage<List<Failure>> write(List<Item> items) {
     List<Action> actions = new ArrayList<>(items.size());
-    List<Failure> rejections = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
     for (Item item : items) {
       byte[] document = document(item);
       if (document == null) {
-        rejections.add(new Failure(item, "is not a JSON object; use --wrap to store it", true));
+        failures.add(new Failure(item, "is not a JSON object; use --wrap to store it", true));
       } else {
         actions.add(new Action(item, lines(item, document)));
       }
     }
     return store(actions)
-        .thenApply(more -> Stream.concat(rejections.stream(), more.stream()).toList());
+        .thenApply(more -> Stream.concat(failures.stream(), more.stream()).toList());
   }
 
   /** The body on one line; null if it cannot be a document. */
@@ -294,7 +294,7 @@ public final class ElasticsearchOutput implements Output {
       List<Action> actions, HttpResponse<byte[]> answer) {
     int status = answer.statusCode();
     if (status == OK) {
-      return rejections(actions, answer.body());
+      return failures(actions, answer.body());
     }
     String reason = status + " " + excerpt(answer.body());
     return CompletableFuture.failedStage(
@@ -318,30 +318,30 @@ public final class ElasticsearchOutput implements Output {
     }
   }
 
-  private CompletionStage<List<Failure>> rejections(List<Action> actions, byte[] answer) {
+  private CompletionStage<List<Failure>> failures(List<Action> actions, byte[] answer) {
     JsonNode all = read(answer);
     if (!all.path("errors").isBoolean()) { // for example, a proxy that accepts every request
       return CompletableFuture.failedStage(
           new IOException("this is not Elasticsearch; it responded: " + excerpt(answer)));
     }
-    List<Failure> rejections = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
     if (all.path("errors").asBoolean()) {
       for (int i = 0; i < actions.size(); i++) {
         JsonNode result = all.path("items").path(i).path(operation.word());
         int status = result.path("status").asInt();
         if (status / 100 != 2 && status != CONFLICT) { // a conflict: the document already exists
-          rejections.add(rejection(actions.get(i).item(), status, result.path("error")));
+          failures.add(failure(actions.get(i).item(), status, result.path("error")));
         }
       }
     }
-    return CompletableFuture.completedStage(rejections);
+    return CompletableFuture.completedStage(failures);
   }
 
   /**
    * Only a document that the index cannot accept is rejected permanently; "validation" means too
    * many shards.
    */
-  private static Failure rejection(Item item, int status, JsonNode error) {
+  private static Failure failure(Item item, int status, JsonNode error) {
     String type = error.path("type").asText();
     return new Failure(
         item,

@@ -103,8 +103,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       names = "--rotate-size",
       paramLabel = "BYTES",
       defaultValue = "0",
-      description =
-          "Start a new file when the current one exceeds this size; 0 = never" + " (default).")
+      description = "Start a new file when the current one exceeds this size; 0 = never (default).")
   private long rotateSize;
 
   @Option(
@@ -167,20 +166,20 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     Map<String, List<Item>> byTopic = new LinkedHashMap<>();
     items.forEach(
         item -> byTopic.computeIfAbsent(item.topic(), any -> new ArrayList<>()).add(item));
-    List<Failure> rejections = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
     IOException failure = null;
     for (Map.Entry<String, List<Item>> each : byTopic.entrySet()) {
       try {
         files.computeIfAbsent(each.getKey(), TopicFile::new).write(each.getValue());
       } catch (IOException e) {
         failure = e;
-        each.getValue().forEach(item -> rejections.add(new Failure(item, e.toString(), false)));
+        each.getValue().forEach(item -> failures.add(new Failure(item, e.toString(), false)));
       }
     }
-    if (rejections.size() == items.size()) {
+    if (failures.size() == items.size()) {
       throw failure;
     }
-    return rejections;
+    return failures;
   }
 
   @Override

@@ -119,7 +119,7 @@ public final class HttpOutput implements Output {
       paramLabel = "SHARE",
       defaultValue = "1.0",
       description =
-          "Fraction of messages to send, from 0 to 1; the others are dropped" + " (default: all).")
+          "Fraction of messages to send, from 0 to 1; the others are dropped (default: all).")
   private double sample;
 
   @Option(
@@ -155,8 +155,7 @@ public final class HttpOutput implements Output {
       paramLabel = "N",
       defaultValue = "250",
       description =
-          "Log the request times after this many requests; 0 = never"
-              + " (default: ${DEFAULT-VALUE}).")
+          "Log the request times after this many requests; 0 = never (default: ${DEFAULT-VALUE}).")
   private int statusEvery;
 
   @Option(
@@ -257,11 +256,11 @@ public final class HttpOutput implements Output {
         .thenApply(
             status -> {
               allTimes.add(start);
-              return isGood(status) ? List.of() : List.of(rejected(item, status));
+              return isGood(status) ? List.of() : List.of(failure(item, status));
             });
   }
 
-  private static Failure rejected(Item item, int status) {
+  private static Failure failure(Item item, int status) {
     String remedy = status / 100 == 3 ? "; use the URL that the server redirects to" : "";
     return new Failure(
         item, "got status code " + status + remedy, PERMANENT_FAILURES.contains(status));

@@ -79,8 +79,8 @@ final class HttpTargets {
     if (reason instanceof IllegalArgumentException) { // redirect targets bypass HttpUrl validation
       return new IOException(
           address
-              + ": it redirects to a host name that Java does not accept; use the target URL"
-              + " directly",
+              + ": it redirects to a host name that Java does not accept;"
+              + " use the target URL directly",
           reason);
     }
     return new IOException(address + ": " + reason, reason);

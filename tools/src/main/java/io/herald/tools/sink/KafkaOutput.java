@@ -108,18 +108,17 @@ public final class KafkaOutput extends BlockingOutput {
   @Override
   protected List<Failure> store(List<Item> items) throws IOException {
     List<Future<RecordMetadata>> answers = send(items);
-    List<Failure> rejections = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
     for (int i = 0; i < answers.size(); i++) {
       Throwable failure = failure(answers.get(i));
       if (failure != null) {
-        rejections.add(new Failure(items.get(i), reason(failure), isFinal(failure)));
+        failures.add(new Failure(items.get(i), reason(failure), isFinal(failure)));
       }
     }
-    if (rejections.size() == items.size() && rejections.stream().noneMatch(Failure::isFinal)) {
-      throw new IOException(
-          rejections.get(0).reason()); // all records failed, so the pipe backs off
+    if (failures.size() == items.size() && failures.stream().noneMatch(Failure::isFinal)) {
+      throw new IOException(failures.get(0).reason()); // all failed, so the pipe backs off
     }
-    return rejections;
+    return failures;
   }
 
   private List<Future<RecordMetadata>> send(List<Item> items) throws IOException {

@@ -84,7 +84,7 @@ public final class MetricsOutput implements Output {
       paramLabel = "N",
       defaultValue = "1000",
       description = {
-        "Maximum number of label combinations; any further ones are counted as" + " \"other\"",
+        "Maximum number of label combinations; any further ones are counted as \"other\"",
         "(default: ${DEFAULT-VALUE})."
       })
   private int seriesMax;

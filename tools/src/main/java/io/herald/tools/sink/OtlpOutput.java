@@ -144,7 +144,7 @@ public final class OtlpOutput implements Output {
   @Override
   public CompletionStage<List<Failure>> write(List<Item> items) {
     if (items.size() > 1 + acceptedInARow.get() / RECORDS_PER_DUPLICATE) {
-      throw new RejectedException("the request risks too many duplicates");
+      throw new RejectedException("a retry of this request could cause too many duplicates");
     }
     byte[] body = LogEntry.request(items.stream().map(OtlpOutput::entry).toList());
     if (body.length > REQUEST_BYTES_MAX && items.size() > 1) {

@@ -144,8 +144,8 @@ public final class SyslogOutput extends BlockingOutput {
       names = "--severity-field",
       paramLabel = "FIELD",
       description =
-          "JSON field that contains the severity, such as level; messages without it get"
-              + " --severity.")
+          "JSON field that contains the severity, such as level;"
+              + " messages without it get --severity.")
   private String severityField;
 
   @Option(
@@ -220,17 +220,16 @@ public final class SyslogOutput extends BlockingOutput {
 
   private List<Failure> sendDatagrams(List<Item> items) throws IOException {
     InetSocketAddress server = udp.toConnect();
-    List<Failure> rejections = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
     for (Item item : items) {
       byte[] message = message(item);
       if (message.length > DATAGRAM_MAX) {
-        rejections.add(
-            new Failure(item, message.length + " bytes do not fit into a datagram", true));
+        failures.add(new Failure(item, message.length + " bytes do not fit into a datagram", true));
       } else {
         datagrams.send(new DatagramPacket(message, message.length, server));
       }
     }
-    return rejections;
+    return failures;
   }
 
   private List<Failure> stream(List<Item> items) throws IOException {

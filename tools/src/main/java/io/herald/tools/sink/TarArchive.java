@@ -207,8 +207,8 @@ final class TarArchive implements AutoCloseable {
           Path kept =
               Files.move(path, Path.of(path + "." + System.currentTimeMillis() + ".damaged"));
           LOG.warn(
-              "{} is unreadable before its end. The entries up to there form the archive,"
-                  + " and the original is kept as {}",
+              "{} is damaged. It now contains only the entries before the damage;"
+                  + " the original is kept as {}",
               path,
               kept);
         }

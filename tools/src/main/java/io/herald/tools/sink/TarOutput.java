@@ -71,7 +71,7 @@ public final class TarOutput extends BlockingOutput {
       paramLabel = "BYTES",
       defaultValue = "0",
       description =
-          "Start a new archive when the current one exceeds this size; 0 = never" + " (default).")
+          "Start a new archive when the current one exceeds this size; 0 = never (default).")
   private long rotateSize;
 
   @Option(

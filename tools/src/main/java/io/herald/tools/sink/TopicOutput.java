@@ -58,7 +58,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
 
   /**
    * The producer resends a command with its deduplication key, whereas a retry by the pipe would
-   * get a new one. So the producer holds its messages as long as it can. The input bounds their
+   * get a new one. So the producer keeps its messages as long as it can. The input bounds their
    * memory.
    */
   private static final ClientSettings SETTINGS =
@@ -191,7 +191,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
               + " a backlog back there, stop this pipe and use nsq_to_nsq");
     }
     return publish(outgoing, destination)
-        .thenApply(rejected -> Stream.concat(rejected.stream(), skipped.stream()).toList());
+        .thenApply(failed -> Stream.concat(failed.stream(), skipped.stream()).toList());
   }
 
   private static boolean wouldReturn(Item item, Set<String> destination) {
@@ -211,7 +211,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     producer.sendQueued();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> List.<Failure>of())
-        .exceptionallyCompose(failure -> rejections(items, answers));
+        .exceptionallyCompose(failure -> failures(items, answers));
   }
 
   private CompletableFuture<?> send(Item item, Set<String> destination) {
@@ -232,22 +232,22 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     }
   }
 
-  private CompletionStage<List<Failure>> rejections(
+  private CompletionStage<List<Failure>> failures(
       List<Item> items, List<CompletableFuture<?>> answers) {
-    List<Failure> rejections = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
     boolean isUnreachable = true;
     for (int i = 0; i < items.size(); i++) {
       Throwable reason = answers.get(i).handle((done, failure) -> failure).join();
       if (reason != null) {
-        rejections.add(
+        failures.add(
             new Failure(
                 items.get(i), reason.getMessage(), BrokerRejectedException.isPermanent(reason)));
         isUnreachable &= !BrokerRejectedException.isPermanent(reason);
       }
     }
-    return isUnreachable && rejections.size() == items.size()
-        ? CompletableFuture.failedStage(new IOException(rejections.get(0).reason()))
-        : CompletableFuture.completedStage(rejections);
+    return isUnreachable && failures.size() == items.size()
+        ? CompletableFuture.failedStage(new IOException(failures.get(0).reason()))
+        : CompletableFuture.completedStage(failures);
   }
 
   @Override

@@ -34,8 +34,8 @@ public final class BrokerOptions {
       names = "--lookupd-http-address",
       paramLabel = "HOST:PORT",
       description =
-          "HTTP address of a Herald node or nsqlookupd that lists the brokers (port 4161);"
-              + " repeatable.")
+          "HTTP address of a Herald node or nsqlookupd"
+              + " that lists the brokers (port 4161); repeatable.")
   private final List<String> lookups = new ArrayList<>();
 
   private ServerOptions server; // null for an NSQ tool

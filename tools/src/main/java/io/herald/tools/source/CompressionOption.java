@@ -26,8 +26,8 @@ public final class CompressionOption {
       names = "--compression",
       paramLabel = "ALGORITHM",
       description =
-          "Compression on the wire: snappy, deflate (smaller but slower) or none (default:"
-              + " snappy).")
+          "Compression on the wire:"
+              + " snappy, deflate (smaller but slower) or none (default: snappy).")
   private Algorithm algorithm = Algorithm.SNAPPY;
 
   /**

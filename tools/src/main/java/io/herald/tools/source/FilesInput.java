@@ -57,14 +57,13 @@ public final class FilesInput implements Input {
       paramLabel = "PATTERN",
       arity = "1..*",
       description =
-          "Files, such as '/var/log/*.log'; ** also matches subdirectories. Quote" + " patterns.")
+          "Files, such as '/var/log/*.log'; ** also matches subdirectories. Quote patterns.")
   private List<String> patterns;
 
   @Option(
       names = "--exclude",
       paramLabel = "PATTERN",
-      description =
-          "Files to exclude, by name ('debug*') or path ('/var/log/old/**');" + " repeatable.")
+      description = "Files to exclude, by name ('debug*') or path ('/var/log/old/**'); repeatable.")
   private final List<String> excludes = new ArrayList<>();
 
   @Option(

@@ -415,7 +415,7 @@ final class FollowedFile {
    * Whether too many lines have been stored after one that is still pending. After a restart, they
    * would all be read again.
    */
-  boolean isHeldUp() {
+  boolean isBlocked() {
     synchronized (unstored) {
       forgetStored();
       return unstored.size() >= target.options().linesBehindMax();

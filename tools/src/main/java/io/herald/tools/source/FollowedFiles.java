@@ -51,7 +51,7 @@ final class FollowedFiles implements AutoCloseable {
   private Set<String> problems = new LinkedHashSet<>(); // found in this scan
   private Set<String> previousProblems = Set.of();
   private final LogLimit longLineWarnings = new LogLimit(Duration.ofSeconds(30));
-  private final LogLimit heldUpWarnings = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit blockedWarnings = new LogLimit(Duration.ofSeconds(30));
   private long longLines;
   private Instant previousScan = Instant.MAX; // no scan yet
   private boolean isFirstScan = true;
@@ -237,7 +237,7 @@ final class FollowedFiles implements AutoCloseable {
     problems = new LinkedHashSet<>();
   }
 
-  /** Opens the files in order, so that no file is held open while it waits for an earlier one. */
+  /** Opens the files in order, so that no file stays open while it waits for an earlier one. */
   private void open(FollowedLog log) {
     for (FollowedFile file : log.files()) {
       if (file.isToBeOpened()) {
@@ -278,8 +278,8 @@ final class FollowedFiles implements AutoCloseable {
       if (!file.isOpen()) {
         return false;
       }
-      if (file.isHeldUp()) {
-        if (heldUpWarnings.allows(System.nanoTime())) {
+      if (file.isBlocked()) {
+        if (blockedWarnings.allows(System.nanoTime())) {
           LOG.warn(
               "{}: waiting until the line at byte {} is stored",
               file.path(),

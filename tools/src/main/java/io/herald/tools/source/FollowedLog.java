@@ -217,8 +217,8 @@ final class FollowedLog {
     findName(scan, there);
     isCalm = true;
     isCopied = false;
-    Set<String> unknown = new HashSet<>();
-    Set<String> known = findKnown(scan, there, unknown);
+    Set<String> known = findKnown(scan, there);
+    Set<String> unknown = findCopies(scan, there, known);
     findNew(scan, there, known, unknown);
     sort(there);
     files.stream().filter(file -> !there.containsKey(file.key())).forEach(this::miss);
@@ -269,14 +269,8 @@ final class FollowedLog {
     }
   }
 
-  /**
-   * Finds the known files and their copies.
-   *
-   * @param unknown receives the keys of all other files
-   * @return the keys of the files found
-   */
-  private Set<String> findKnown(Scan scan, Map<String, ExistingFile> there, Set<String> unknown)
-      throws IOException {
+  /** Finds the known files, and returns their keys. */
+  private Set<String> findKnown(Scan scan, Map<String, ExistingFile> there) throws IOException {
     Set<String> known = new HashSet<>();
     for (FollowedFile file : List.copyOf(files)) {
       ExistingFile found = there.get(file.key());
@@ -287,6 +281,16 @@ final class FollowedLog {
         replace(file, file.former());
       }
     }
+    return known;
+  }
+
+  /**
+   * Finds the copies of known files, and adds their keys to {@code known}.
+   *
+   * @return the keys of the files that are neither known nor copies
+   */
+  private Set<String> findCopies(Scan scan, Map<String, ExistingFile> there, Set<String> known)
+      throws IOException {
     Map<String, ExistingFile> names = new HashMap<>();
     there.values().forEach(each -> names.put(each.name(), each));
     duplicates.removeIf(each -> !there.containsKey(each.key()));
@@ -305,6 +309,7 @@ final class FollowedLog {
         }
       }
     }
+    Set<String> unknown = new HashSet<>();
     for (ExistingFile each : others) {
       if (isShorterCopy(each, scan)) {
         known.add(each.key());
@@ -315,7 +320,7 @@ final class FollowedLog {
         unknown.add(each.key());
       }
     }
-    return known;
+    return unknown;
   }
 
   /**

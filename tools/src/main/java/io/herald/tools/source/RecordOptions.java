@@ -34,8 +34,8 @@ final class RecordOptions {
       fallbackValue = STACK_TRACES,
       preprocessor = Attached.class,
       description = {
-        "Join lines into one message. REGEX matches the first line of a message, such as"
-            + " '^\\d{4}-';",
+        "Join lines into one message."
+            + " REGEX matches the first line of a message, such as '^\\d{4}-';",
         "without it, stack traces are joined with the line before them."
       })
   private Pattern first;

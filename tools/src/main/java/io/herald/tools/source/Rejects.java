@@ -49,14 +49,10 @@ final class Rejects implements AutoCloseable {
   synchronized boolean keep(String what, byte[] line, String reason) {
     boolean isKept = channel != null && isWritten(line);
     if (rejections.allows(System.nanoTime())) {
-      LOG.warn(
-          "permanently rejected {}: {}; {}{}",
-          what,
-          reason,
-          isKept
-              ? "saved it to " + file
-              : channel == null ? "use --rejects=FILE to keep such lines" : "cannot save it",
-          count == 0 ? "" : " (" + count + " before it)");
+      String whyNot = channel == null ? "use --rejects=FILE to keep such lines" : "cannot save it";
+      String saved = isKept ? "saved it to " + file : whyNot;
+      String earlier = count == 0 ? "" : " (" + count + " before it)";
+      LOG.warn("permanently rejected {}: {}; {}{}", what, reason, saved, earlier);
     }
     count++;
     return isKept;

@@ -206,7 +206,7 @@ public final class SyslogInput implements Input {
     }
     SSLSocket socket = (SSLSocket) trust.getSocketFactory().createSocket(plain, null, true);
     socket.setNeedClientAuth(clientAuthority != null);
-    plain.setSoTimeout(HANDSHAKE_MILLIS); // otherwise a silent client would hold a slot forever
+    plain.setSoTimeout(HANDSHAKE_MILLIS); // otherwise a silent client would keep a slot forever
     TlsFiles.handshake(socket);
     plain.setSoTimeout(0);
     return socket;

@@ -64,7 +64,7 @@ final class TopicFeeder implements BatchHandler {
       if (deliveries.get(n) != null) {
         Item item = item(messages.get(n), deliveries.get(n));
         items.add(item);
-        bytes += ((Held) item.receipt()).size;
+        bytes += ((InFlight) item.receipt()).size;
       }
     }
     if (items.isEmpty()) {
@@ -83,7 +83,7 @@ final class TopicFeeder implements BatchHandler {
     String key = key(message);
     int size = TopicWindow.OVERHEAD_BYTES + message.body().length + key.length();
     for (Map.Entry<String, String> header : headers.entrySet()) {
-      // The text is held as received, parsed, and encoded again by the output.
+      // The text is buffered as received, parsed, and encoded again by the output.
       size += HEADER_BYTES + 3 * (header.getKey().length() + header.getValue().length());
     }
     return new Item(
@@ -94,7 +94,7 @@ final class TopicFeeder implements BatchHandler {
         key,
         headers,
         message.body(),
-        new Held(delivery, size, message.siteId()),
+        new InFlight(delivery, size, message.siteId()),
         false);
   }
 
@@ -116,12 +116,12 @@ final class TopicFeeder implements BatchHandler {
     return message.id() + "-" + Long.toString(message.timestampNanos(), Character.MAX_RADIX);
   }
 
-  private final class Held implements Receipt {
+  private final class InFlight implements Receipt {
     private final Delivery delivery;
     private final int size;
     private final String siteId;
 
-    Held(Delivery delivery, int size, String siteId) {
+    InFlight(Delivery delivery, int size, String siteId) {
       this.siteId = siteId;
       this.delivery = delivery;
       this.size = size;

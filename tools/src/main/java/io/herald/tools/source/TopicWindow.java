@@ -9,8 +9,8 @@ import java.time.Duration;
  * message size. If messages suddenly grow, that is too late, and the topic waits in {@link
  * Share#awaitRoom} instead. A topic may use what the others leave, and always its equal share.
  *
- * <p>The ready count also follows the output's speed. A slow output would otherwise hold minutes of
- * work, which delays a shutdown and is withheld from other pipes on the channel.
+ * <p>The ready count also follows the output's speed. A slow output would otherwise buffer minutes
+ * of work, which delays a shutdown and is withheld from other pipes on the channel.
  *
  * <p>Thread-safe. This class does not read the clock.
  */

@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "add",
     description =
-        "Add fields to JSON messages. Other messages are wrapped in a field named" + " message.")
+        "Add fields to JSON messages. Other messages are wrapped in a field named message.")
 public final class AddStep implements Step {
   @Option(
       names = "--host",

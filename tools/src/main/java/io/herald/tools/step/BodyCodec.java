@@ -245,8 +245,8 @@ interface BodyCodec {
       }
       if (object.getHeader().getCompressionAlgorithm() != null) {
         throw new RejectedException(
-            "compression within a JWE (zip) is not supported; compress messages before you encrypt"
-                + " them");
+            "compression within a JWE (zip) is not supported;"
+                + " compress messages before you encrypt them");
       }
       return decrypted(object);
     }

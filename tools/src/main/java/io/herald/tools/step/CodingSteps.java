@@ -74,7 +74,7 @@ public final class CodingSteps {
         names = "--keys",
         paramLabel = "FILE",
         description =
-            "For jwe: keys as JWK, JWK set or PEM; reloaded when a message has a new" + " key ID.")
+            "For jwe: keys as JWK, JWK set or PEM; reloaded when a message has a new key ID.")
     private Path keys;
 
     private BodyCodec codec;

@@ -21,6 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -165,6 +166,7 @@ class PipeTest {
   /** Each item is returned to its source and would be redelivered much later. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void anOutputThatFailsEverythingIsRetriedWithBackoff(boolean isServerError) throws Exception {
     AtomicInteger asked = new AtomicInteger();
     AtomicBoolean isBusy = new AtomicBoolean(true);

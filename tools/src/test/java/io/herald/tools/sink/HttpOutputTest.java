@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -117,6 +118,7 @@ class HttpOutputTest {
 
   /** The JDK's timeout only covers the response headers. */
   @Test
+  @Tag("long")
   void aServerThatStallsMidResponseIsRetried() throws Exception {
     stalls.set(1);
     String url = "http://127.0.0.1:" + server.getAddress().getPort();

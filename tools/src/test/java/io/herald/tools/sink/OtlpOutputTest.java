@@ -28,6 +28,7 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -106,6 +107,7 @@ class OtlpOutputTest {
   }
 
   @Test
+  @Tag("long")
   void thePipeWaitsAsToldAndSplitsRequestsUntilOnlyTheBadRecordIsLeft() throws Exception {
     statuses.add(429);
     largest = 2;
@@ -120,6 +122,7 @@ class OtlpOutputTest {
   }
 
   @Test
+  @Tag("long")
   void aReceiverThatStoresTheRestOfARejectedRequestGetsFewDuplicates() throws Exception {
     storesTheRest = true;
 
@@ -176,6 +179,7 @@ class OtlpOutputTest {
   }
 
   @Test
+  @Tag("long")
   void thePipeCountsRecordsThatWereRejectedWithoutBeingIdentified() throws Exception {
     OtlpOutput output = output();
     output.open();

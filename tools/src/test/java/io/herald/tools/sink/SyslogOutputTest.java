@@ -21,6 +21,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SyslogOutputTest {
@@ -85,6 +86,7 @@ class SyslogOutputTest {
   }
 
   @Test
+  @Tag("long")
   void nothingIsLostWhenTheServerBreaksConnections() throws Exception {
     try (Server server = new Server(local(), 3)) {
       SyslogOutput output =
@@ -98,6 +100,7 @@ class SyslogOutputTest {
 
   /** The receiver's socket buffers a few unread megabytes; then the writer blocks. */
   @Test
+  @Tag("long")
   void aServerThatStopsReadingIsAbandonedWhenThePipeCloses() throws Exception {
     try (ServerSocket server = local()) {
       SyslogOutput output =

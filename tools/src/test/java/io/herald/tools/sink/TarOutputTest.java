@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import io.herald.testkit.Volume;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import io.herald.tools.sink.TarArchive.Compression;
@@ -31,7 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class TarOutputTest {
-  private static final int CUTS = 60;
+  private static final int CUTS = Volume.reduced(60);
 
   @TempDir private Path directory;
 

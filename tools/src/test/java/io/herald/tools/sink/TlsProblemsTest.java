@@ -19,10 +19,12 @@ import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Certificate errors describe the problem instead of naming Java classes. */
+@Tag("long")
 class TlsProblemsTest {
   private final TestCertificates authority = TestCertificates.create("ours");
   private final TestIdentity good = authority.issue("server", KeyKind.EC_P256);

@@ -37,6 +37,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -751,6 +752,7 @@ class FollowedFilesTest {
 
   /** As a program does that was started with {@code > app.log}, and not with {@code >>}. */
   @Test
+  @Tag("long")
   void aProgramThatDoesNotAppendLeavesAHoleAfterTruncation() throws IOException {
     FollowedFiles files = follow("app.log", false);
     try (FileChannel log = FileChannel.open(directory.resolve("app.log"), CREATE, WRITE)) {
@@ -781,6 +783,7 @@ class FollowedFilesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void moreFilesThanMayBeOpenAreReadOneAfterTheOther(boolean startsAtEnd) throws IOException {
     FollowedFiles files = follow("*.log", startsAtEnd);
     int count = 3 * OPEN_MAX;
@@ -810,7 +813,7 @@ class FollowedFilesTest {
   }
 
   @Test
-  void aLineThatIsNeverStoredHoldsTheFileUpBeforeItFillsTheMemory() throws IOException {
+  void aLineThatIsNeverStoredBlocksTheFileBeforeItFillsTheMemory() throws IOException {
     FollowedFiles files = follow("app.log", false, "--max-in-flight=10");
     write("app.log", "1234567\n".repeat(1_000));
     files.scan(Instant.now());
@@ -829,6 +832,7 @@ class FollowedFilesTest {
 
   /** Such as other logs in the same directory, which are rotated meanwhile. */
   @Test
+  @Tag("long")
   void filesThatVanishDuringAScanAreHarmless() throws Exception {
     FollowedFiles files = follow("app.log", false);
     write("app.log", "1\n");

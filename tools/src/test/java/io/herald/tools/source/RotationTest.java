@@ -91,7 +91,7 @@ class RotationTest {
   @Test
   void everyLineArrivesOnceAndInItsOrder() throws IOException {
     Long repeated = Long.getLong("herald.rotation.seed");
-    int rounds = repeated == null ? Volume.of(30, 10_000) : 1;
+    int rounds = repeated == null ? Volume.of(5, 30, 10_000) : 1;
     long first = repeated == null ? System.nanoTime() : repeated;
     for (long seed = first; seed < first + rounds; seed++) {
       try {

@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -104,6 +105,7 @@ class SyslogInputTest {
   }
 
   @Test
+  @Tag("long")
   void sendersNeedACertificateIfACaIsConfigured() throws Exception {
     TestCertificates authority = TestCertificates.create("ca");
     authority.writeCa(directory.resolve("ca.pem"));
@@ -138,6 +140,7 @@ class SyslogInputTest {
   }
 
   @Test
+  @Tag("long")
   void aRenewedCertificateIsShownToTheNextSender() throws Exception {
     TestCertificates old = TestCertificates.create("old");
     old.issue("herald", KeyKind.EC_P256).writeTo(directory);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.testkit.Volume;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
@@ -111,7 +112,7 @@ class SyslogMessageTest {
       "<189>123: *Mar  1 18:46:11.123 UTC: %SYS-5-CONFIG_I: Configured from console",
       "<182>8: web RP/0/RP0/CPU0:Sep 30 08:19:30.593 UTC: SSHD_[6]: %SECURITY-SSHD-6-INFO : text"
     };
-    for (int i = 0; i < 30_000; i++) {
+    for (int i = 0; i < Volume.reduced(30_000); i++) {
       byte[] bytes = seeds[i % seeds.length].getBytes(UTF_8);
       if (i % 4 == 0) {
         bytes = new byte[random.nextInt(60)];
@@ -139,7 +140,7 @@ class SyslogMessageTest {
             "<13>1 9999999999.999999999 0000-00-00T00:00:00.00000000+99:99 host text");
     long seed = System.nanoTime();
     Random random = new Random(seed);
-    for (int i = 0; i < 5_000; i++) {
+    for (int i = 0; i < Volume.reduced(5_000); i++) {
       StringBuilder line = new StringBuilder(lines.get(i % lines.size()));
       int at = random.nextInt(line.length());
       String part = line.substring(at, Math.min(line.length(), at + 1 + random.nextInt(4)));

@@ -149,7 +149,7 @@ public final class ClusterNode implements AutoCloseable {
     }
   }
 
-  /** The number of partitions that it owns; 0 if it does not respond. */
+  /** The number of partitions that it leads; 0 if it does not respond. */
   public int partitions() throws InterruptedException {
     String own = NodeAddresses.text(addresses.tcp());
     try {

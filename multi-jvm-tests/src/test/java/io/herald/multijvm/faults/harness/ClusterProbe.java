@@ -30,7 +30,7 @@ public record ClusterProbe(HttpProbe http, HttpProbe lookup) {
     return group.path("replicas").findValuesAsText("address");
   }
 
-  /** Waits until this many groups hold messages. */
+  /** Waits until this many groups store messages. */
   public void awaitDataGroups(int count) throws Exception {
     await(count + " data groups exist", this::groups, groups -> groups.size() == 1 + count);
   }

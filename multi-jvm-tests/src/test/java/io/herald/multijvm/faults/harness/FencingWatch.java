@@ -17,8 +17,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Reads writers and owners directly from Cassandra: it polls ownership during a round and reads the
- * events afterward. Does nothing without Cassandra.
+ * Reads writers and leaders directly from Cassandra: it polls the shard map during a round and
+ * reads the events afterward. Does nothing without Cassandra.
  */
 public final class FencingWatch implements AutoCloseable {
   private static final Duration LOOK = Duration.ofMillis(250);
@@ -47,20 +47,21 @@ public final class FencingWatch implements AutoCloseable {
 
   private void look() {
     while (session.isPresent() && !isOver) {
-      readOwnerships();
+      readLeaders();
       LockSupport.parkNanos(LOOK.toNanos());
     }
   }
 
-  private void readOwnerships() {
+  private void readLeaders() {
     long lookedAt = System.currentTimeMillis();
     read(
         "SELECT epoch, owner FROM " + keyspace + ".ownerships WHERE key = 'shards'",
-        row -> owned(ShardMap.parse(row.getLong("epoch"), row.getString("owner")), lookedAt));
+        row ->
+            recordEpochs(ShardMap.parse(row.getLong("epoch"), row.getString("owner")), lookedAt));
   }
 
   /** Records the epoch of each stored partition's shard. */
-  private void owned(ShardMap map, long lookedAt) {
+  private void recordEpochs(ShardMap map, long lookedAt) {
     read(
         "SELECT persistence_id FROM " + keyspace + ".all_persistence_ids",
         row -> {
@@ -68,7 +69,8 @@ public final class FencingWatch implements AutoCloseable {
           if (PartitionId.isManifest(id)) {
             TopicOrPartition key = TopicOrPartition.of(id);
             long epoch = map.epoch(Math.floorMod(key.shardHash(), ShardMap.SHARDS));
-            fencing.owned("partition|" + key.topic() + "/" + key.partition(), epoch, lookedAt);
+            fencing.leaderEpoch(
+                "partition|" + key.topic() + "/" + key.partition(), epoch, lookedAt);
           }
         });
   }
@@ -97,7 +99,7 @@ public final class FencingWatch implements AutoCloseable {
     if (session.isEmpty()) {
       return;
     }
-    readOwnerships();
+    readLeaders();
     String events =
         "SELECT persistence_id, sequence_nr, writer_uuid FROM " + keyspace + ".messages";
     Await.until("all events are read", () -> read(events, this::stored), Optional::isEmpty);

@@ -227,15 +227,15 @@ public final class TestCluster implements AutoCloseable {
     return nodes.get(random.nextInt(nodes.size()));
   }
 
-  /** A random node that owns partitions, or any running node if none reports owning one. */
-  public ClusterNode anyOwner(Random random) throws InterruptedException {
-    List<ClusterNode> owners = new ArrayList<>();
+  /** A random node that leads partitions, or any running node if none does. */
+  public ClusterNode anyLeader(Random random) throws InterruptedException {
+    List<ClusterNode> leaders = new ArrayList<>();
     for (ClusterNode node : running()) {
       if (node.partitions() > 0) {
-        owners.add(node);
+        leaders.add(node);
       }
     }
-    List<ClusterNode> choice = owners.isEmpty() ? running() : owners;
+    List<ClusterNode> choice = leaders.isEmpty() ? running() : leaders;
     return choice.get(random.nextInt(choice.size()));
   }
 

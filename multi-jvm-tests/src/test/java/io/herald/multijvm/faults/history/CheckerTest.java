@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -259,33 +260,33 @@ class CheckerTest {
 
   @Test
   void anInFlightMessageMustNotBeRedelivered() {
-    Receipt held = receive(publish());
+    Receipt inFlight = receive(publish());
     now += 1000;
-    finish(again(held, 2));
-    assertViolation("I3_SETTLED: came again while held");
+    finish(again(inFlight, 2));
+    assertViolation("I3_SETTLED: came again while in flight");
   }
 
   @Test
   void anInFlightMessageMayBeRedeliveredWhenItsPartitionHasMoved() {
-    Receipt held = receive(publish());
+    Receipt inFlight = receive(publish());
     Fencing fencing = new Fencing(history);
-    fencing.owned("partition|another/0", 1, now);
-    fencing.owned("partition|another/0", 2, now + 500);
+    fencing.leaderEpoch("partition|another/0", 1, now);
+    fencing.leaderEpoch("partition|another/0", 2, now + 500);
     now += 1000;
-    Receipt tooEarly = again(held, 2);
+    Receipt tooEarly = again(inFlight, 2);
     now += 1000;
-    fencing.owned("partition|topic/0", 1, now);
+    fencing.leaderEpoch("partition|topic/0", 1, now);
     now += 1000;
-    fencing.owned("partition|topic/0", 2, now);
-    finish(again(held, 3));
+    fencing.leaderEpoch("partition|topic/0", 2, now);
+    finish(again(inFlight, 3));
     assertThat(check().violations()).singleElement().asString().contains("then " + tooEarly);
   }
 
   @Test
   void aTimedOutMessageMayBeRedelivered() {
-    Receipt held = receive(publish());
+    Receipt inFlight = receive(publish());
     now += MESSAGE_TIMEOUT.toMillis();
-    finish(again(held, 2));
+    finish(again(inFlight, 2));
     assertThat(check().violations()).isEmpty();
   }
 
@@ -584,9 +585,9 @@ class CheckerTest {
   }
 
   @Test
-  void aConsumerHoldsNoMoreThanItsReadyCount() {
+  void aConsumerReceivesNoMoreThanItsReadyCount() {
     Receipt first = receive(publish());
-    for (int held = 1; held < READY; held++) {
+    for (int inFlight = 1; inFlight < READY; inFlight++) {
       receive(publish());
     }
     finish(first);
@@ -621,14 +622,14 @@ class CheckerTest {
 
   @Test
   void aMessageThatDoesNotTimeOutIsFound() {
-    Receipt held = receive(publish());
+    Receipt inFlight = receive(publish());
     now += MESSAGE_TIMEOUT.plus(LIMITS.late()).toMillis();
-    finish(again(held, 2));
+    finish(again(inFlight, 2));
     assertViolation("I6_TIMELY: did not time out");
   }
 
   @Test
-  void aPauseAndATtlHoldMessagesBack() {
+  void aPauseAndATtlPreventDelivery() {
     topic.settings.get("ttl").write(call(Outcome.OK), "1s");
     Send old = publish();
     finish(receive(publish(1, now)));
@@ -679,6 +680,7 @@ class CheckerTest {
 
   /** A rule that compares all pairs of messages would not finish. */
   @Test
+  @Tag("long")
   void aHundredThousandMessagesAreChecked() {
     work(250_000);
     channel.settings.get("order-by").write(call(Outcome.OK), "key");

@@ -4,7 +4,7 @@ package io.herald.multijvm.faults.history;
 public final class ConsumerSession {
   final ChannelHistory channel;
 
-  /** How long it may hold a message. */
+  /** How long a message may be in flight to this consumer. */
   final long timeoutMillis;
 
   final int readyCount;

@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * I8: each sequence number of a segment has only one writer, and ownership never reverts to an
- * earlier owner. Records ownership changes in the history. Not thread-safe.
+ * I8: each sequence number of a segment has only one writer, and leadership never reverts to an
+ * earlier leader. Records leadership changes in the history. Not thread-safe.
  */
 public final class Fencing {
   private static final String PARTITION = "partition|";
@@ -16,7 +16,7 @@ public final class Fencing {
 
   private final History history;
   private final Map<String, String> writers = new HashMap<>();
-  private final Map<String, Seen> ownerships = new HashMap<>();
+  private final Map<String, Seen> leaderships = new HashMap<>();
   private final Set<String> changed = new HashSet<>();
 
   public Fencing(History history) {
@@ -34,13 +34,13 @@ public final class Fencing {
   }
 
   /**
-   * Records the ownership epoch of a topic or partition.
+   * Records the leader epoch of a topic or partition.
    *
    * @param key {@code partition|topic/index}, or {@code topic|topic}
    * @param lookedAt the query time, in epoch milliseconds
    */
-  public void owned(String key, long epoch, long lookedAt) {
-    Seen before = ownerships.put(key, new Seen(epoch, lookedAt));
+  public void leaderEpoch(String key, long epoch, long lookedAt) {
+    Seen before = leaderships.put(key, new Seen(epoch, lookedAt));
     if (before != null && before.epoch > epoch) {
       history.found(
           Invariant.I8_FENCED, "epoch of " + key + " fell from " + before.epoch + " to " + epoch);
@@ -59,9 +59,9 @@ public final class Fencing {
   public String toString() {
     return writers.size()
         + " events of segments, "
-        + ownerships.size()
-        + " ownerships of which "
+        + leaderships.size()
+        + " leaderships of which "
         + changed.size()
-        + " have had another owner";
+        + " have had another leader";
   }
 }

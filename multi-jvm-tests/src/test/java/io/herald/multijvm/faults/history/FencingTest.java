@@ -33,9 +33,9 @@ class FencingTest {
     fencing.stored("segment|topic|1|0|0", 1, "first");
     fencing.stored("segment|topic|1|0|0", 2, "second");
     fencing.stored("segment|topic|1|0|1", 1, "second");
-    fencing.owned(KEY, 1, 10);
-    fencing.owned(KEY, 1, 20);
-    fencing.owned(KEY, 3, 30);
+    fencing.leaderEpoch(KEY, 1, 10);
+    fencing.leaderEpoch(KEY, 1, 20);
+    fencing.leaderEpoch(KEY, 3, 30);
     assertThat(history.findings()).isEmpty();
   }
 
@@ -50,8 +50,8 @@ class FencingTest {
 
   @Test
   void aDecreasingEpochIsFound() {
-    fencing.owned(KEY, 3, 10);
-    fencing.owned(KEY, 2, 20);
+    fencing.leaderEpoch(KEY, 3, 10);
+    fencing.leaderEpoch(KEY, 2, 20);
     assertThat(history.findings())
         .extracting(Finding::getMessage)
         .containsExactly("I8_FENCED: epoch of partition|topic/0 fell from 3 to 2");

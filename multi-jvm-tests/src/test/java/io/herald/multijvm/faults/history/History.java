@@ -31,7 +31,7 @@ public final class History implements AutoCloseable {
   /** A restore that sets everything back to its state during a backup. */
   public record Restore(Call backup, Call call) {}
 
-  /** A change of owners; of any topic's partitions if {@code topic} is empty. */
+  /** A change of leaders; of any topic's partitions if {@code topic} is empty. */
   private record HandOver(String topic, long from, long to) {}
 
   public final List<Restore> restores = new CopyOnWriteArrayList<>();
@@ -256,7 +256,7 @@ public final class History implements AutoCloseable {
     return now;
   }
 
-  /** A partition of this topic has changed owners since {@code from}. */
+  /** A partition of this topic has changed leaders since {@code from}. */
   void handedOver(String topic, long from) {
     handOvers.add(new HandOver(topic, from, now()));
     file.add(now(), "handed over", topic);
@@ -367,7 +367,7 @@ public final class History implements AutoCloseable {
     return isFaulty(from, to) || Call.anyOverlaps(troubles, from, to);
   }
 
-  /** True if a partition of this topic may have changed owners gracefully during the interval. */
+  /** True if a partition of this topic may have changed leaders gracefully during the interval. */
   boolean isHandedOver(TopicHistory topic, long from, long to) {
     for (HandOver each : handOvers) {
       if ((each.topic().isEmpty() || each.topic().equals(topic.name))

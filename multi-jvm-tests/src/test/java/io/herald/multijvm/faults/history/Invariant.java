@@ -26,7 +26,7 @@ public enum Invariant {
   I11_REMEMBERED,
   /** A publish is stored at most once, whole or not at all. */
   I12_ATOMIC,
-  /** Replicas eventually hold the same data. */
+  /** Replicas eventually store the same data. */
   I13_COPIED,
   /** No node exits or restarts by itself, unless its disk fails. */
   I14_UNINTERRUPTED

@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** I5: a consumer never holds more messages than its ready count. */
+/** I5: a consumer never has more messages in flight than its ready count. */
 final class ReadyCounts {
   private ReadyCounts() {}
 
@@ -17,20 +17,20 @@ final class ReadyCounts {
       ConsumerSession session = receipt.session;
       long at = receipt.receivedAt;
       long mayHaveTimedOut = at + limits.inexactMillis() - session.timeoutMillis;
-      List<Receipt> held = unanswered.computeIfAbsent(session, any -> new ArrayList<>());
-      held.removeIf(
+      List<Receipt> inFlight = unanswered.computeIfAbsent(session, any -> new ArrayList<>());
+      inFlight.removeIf(
           each ->
               each.releasedAt <= at
                   || each.sentAfter() <= mayHaveTimedOut
                   || each.id == receipt.id);
-      if (held.size() >= session.readyCount) {
-        held.removeIf(each -> !isInFlight(channel, each, at));
+      if (inFlight.size() >= session.readyCount) {
+        inFlight.removeIf(each -> !isInFlight(channel, each, at));
       }
-      if (held.size() >= session.readyCount) {
+      if (inFlight.size() >= session.readyCount) {
         violations.add(I5_WITHHELD, "exceeds RDY " + session.readyCount + ": " + receipt);
-        held.clear();
+        inFlight.clear();
       }
-      held.add(receipt);
+      inFlight.add(receipt);
     }
   }
 

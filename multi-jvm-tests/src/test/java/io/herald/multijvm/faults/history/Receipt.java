@@ -6,7 +6,7 @@ import io.herald.protocol.message.MessageId;
 public final class Receipt {
   /** The consumer's latest reply. */
   enum State {
-    HELD,
+    IN_FLIGHT,
     TOUCHED,
     FINISHED,
     REQUEUED,
@@ -32,7 +32,7 @@ public final class Receipt {
   /** What the same consumer received with this ID before; null if nothing. */
   final Receipt previous;
 
-  volatile State state = State.HELD;
+  volatile State state = State.IN_FLIGHT;
 
   /** The time just before its latest reply was sent, or the delivery time if none was. */
   volatile long saidAt;

@@ -80,8 +80,8 @@ final class Redeliveries {
           && isSettled(before, again)) {
         add(I6_TIMELY, "a fault undid an old attempt", before, again);
       }
-    } else if (isStillHeld(before, again) && !mayHaveCrossed(before, again)) {
-      add(I3_SETTLED, "came again while held", before, again);
+    } else if (isStillInFlight(before, again) && !mayHaveCrossed(before, again)) {
+      add(I3_SETTLED, "came again while in flight", before, again);
     } else if (isTooEarly(before, again) && !mayHaveCrossed(before, again)) {
       add(I6_TIMELY, "came again too early", before, again);
     } else {
@@ -151,8 +151,8 @@ final class Redeliveries {
 
   /**
    * The message may have timed out, or its partition may have moved, before the reply was
-   * processed. If the same consumer holds it again by then, there is no error, because the reply
-   * applies to the new delivery.
+   * processed. If it is in flight to the same consumer again by then, there is no error, because
+   * the reply applies to the new delivery.
    */
   private boolean mayHaveCrossed(Receipt before, Receipt again) {
     long heardAt = heardAt(before);
@@ -178,13 +178,13 @@ final class Redeliveries {
    * The broker knows that it is in flight; if it had timed out before TOUCH, there would have been
    * an error.
    */
-  private boolean isStillHeld(Receipt before, Receipt again) {
+  private boolean isStillInFlight(Receipt before, Receipt again) {
     long time = again.receivedAt;
-    long heldFrom = before.state == State.TOUCHED ? before.saidAt : before.sentAfter();
+    long inFlightFrom = before.state == State.TOUCHED ? before.saidAt : before.sentAfter();
     return before.releasedAt == Long.MAX_VALUE
         && !isHandedOver(before, time)
         && before.session.closedAt > time
-        && time + limits.inexactMillis() < heldFrom + before.session.timeoutMillis;
+        && time + limits.inexactMillis() < inFlightFrom + before.session.timeoutMillis;
   }
 
   private boolean isTooEarly(Receipt before, Receipt again) {

@@ -51,11 +51,11 @@ final class StoredOnce {
 
   /** Even a restore or a recovery issues no ID twice. A new topic with the same name may. */
   private static void checkIds(TopicHistory topic, Violations violations) {
-    Map<Long, Message> owners = new HashMap<>();
+    Map<Long, Message> byId = new HashMap<>();
     for (Message message : topic.messages) {
       Message other =
           message.publish.isOk() && message.id != MessageId.NONE
-              ? owners.put(message.id, message)
+              ? byId.put(message.id, message)
               : null;
       if (other != null) {
         violations.add(

@@ -21,7 +21,7 @@ final class Timeliness {
     this.violations = violations;
   }
 
-  /** Delays, pauses and TTLs hold messages back. */
+  /** Delays, pauses and TTLs prevent delivery. */
   void checkWithheld() {
     for (Receipt receipt : channel.receipts) {
       Send send = receipt.message.publish;
@@ -80,17 +80,18 @@ final class Timeliness {
     }
   }
 
-  private void checkTimesOut(Receipt held, List<Receipt> same) {
-    int next = same.indexOf(held) + 1;
+  private void checkTimesOut(Receipt inFlight, List<Receipt> same) {
+    int next = same.indexOf(inFlight) + 1;
     long until =
         Math.min(
-            held.session.closedAt, next < same.size() ? same.get(next).receivedAt : history.now());
-    long from = held.sentAfter() - limits.recovery().toMillis();
-    if (until > latest(held.saidAt + held.session.timeoutMillis, until)
+            inFlight.session.closedAt,
+            next < same.size() ? same.get(next).receivedAt : history.now());
+    long from = inFlight.sentAfter() - limits.recovery().toMillis();
+    if (until > latest(inFlight.saidAt + inFlight.session.timeoutMillis, until)
         && channel.isUndisturbed(from, until)
-        && channel.isOnlyConsumer(held.session, held.saidAt, until, limits)
-        && channel.isOwed(held.message, until - 1, until - 1)) {
-      violations.add(I6_TIMELY, "did not time out until " + until + ": " + held);
+        && channel.isOnlyConsumer(inFlight.session, inFlight.saidAt, until, limits)
+        && channel.isOwed(inFlight.message, until - 1, until - 1)) {
+      violations.add(I6_TIMELY, "did not time out until " + until + ": " + inFlight);
     }
   }
 

@@ -5,7 +5,7 @@
  * io.herald.multijvm.faults.history.Checker} applies the same rules to both. This package uses no
  * sockets or processes, and the caller supplies the clock.
  *
- * <p>Requests overlap, and some have an unknown outcome, so a history does not hold one state. It
+ * <p>Requests overlap, and some have an unknown outcome, so a history does not have one state. It
  * keeps every write with the time span of its request, and asks a {@link
  * io.herald.multijvm.faults.history.Register} which values were possible. The checker reports only
  * what is wrong for all of them. The invariants are numbered as in docs/reliability.md.

@@ -18,7 +18,7 @@ public final class Composer {
   private static final int KEYS = 4;
   private static final int KEYED_BATCH = 3;
 
-  /** A deferred message holds up its key. */
+  /** A deferred message blocks its key. */
   private static final int KEYED_DELAY_MILLIS = 500;
 
   private final History history;

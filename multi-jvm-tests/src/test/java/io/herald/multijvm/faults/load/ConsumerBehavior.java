@@ -7,7 +7,7 @@ import java.util.Optional;
  * How a consumer treats the messages that it does not finish.
  *
  * @param requeuedPerThousand how many it requeues, half of them with a delay
- * @param keptPerThousand how many it touches and holds until its connection closes or they time out
+ * @param keptPerThousand how many it touches and keeps until its connection closes or they time out
  * @param messageTimeout the message timeout; empty for the broker's default
  */
 record ConsumerBehavior(
@@ -15,7 +15,7 @@ record ConsumerBehavior(
   /** A realistic consumer. */
   static final ConsumerBehavior UNRELIABLE = new ConsumerBehavior(150, 2, Optional.empty());
 
-  /** Holds no message, which would stop an ordered channel until its timeout. */
+  /** Keeps no message in flight, which would stop an ordered channel until its timeout. */
   static final ConsumerBehavior PROMPT = new ConsumerBehavior(100, 0, Optional.empty());
 
   /** Finishes all. */

@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  * The publishers and consumers of a round.
  *
  * <p>A plain topic has pipelining publishers that never retry, and two channels, each with a
- * consumer that requeues or holds some messages.
+ * consumer that requeues some messages or keeps them in flight.
  *
  * <p>A keyed topic has one {@link KeyedPublisher}, whose messages have ordering keys. Its second
  * channel is ordered by key. A third channel stays unread until the end, because the loss of a

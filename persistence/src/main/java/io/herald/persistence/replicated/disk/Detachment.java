@@ -42,13 +42,12 @@ import org.slf4j.LoggerFactory;
 public final class Detachment {
   private static final Logger LOG = LoggerFactory.getLogger(Detachment.class);
 
-  /**
-   * A marker file that is created before the first modification. Once it exists, this replica may
-   * differ from the others.
-   */
+  /** A marker file whose presence means that this replica may now differ from the others. */
   private static final String BEGUN = "detaching";
 
-  /** Makes the store report missing events instead of skipping them, as it does in a cluster. */
+  /**
+   * Replication without peers. With it, the store reports missing events instead of skipping them.
+   */
   public static final Replication NO_OTHERS =
       new Replication() {
         @Override
@@ -70,7 +69,7 @@ public final class Detachment {
   private long changes;
 
   /**
-   * What {@link #run} has done and found.
+   * The result of applying the Raft logs to the store.
    *
    * @param changes the number of changes that were applied
    * @param absentGroups the groups of which the disk has no replica
@@ -105,7 +104,7 @@ public final class Detachment {
       own = DiskIdentity.read(directory);
     } catch (AccessDeniedException notDamage) {
       throw notDamage;
-    } catch (IOException unreadable) { // only this file shows which entries to apply
+    } catch (IOException unreadable) { // membership.json is needed to select the entries
       String reason = "the Raft logs cannot be applied, because membership.json is unreadable";
       checkIsAccepted(acceptsDamage, reason);
       begin(directory);
@@ -140,10 +139,9 @@ public final class Detachment {
   }
 
   /**
-   * Deletes the Raft log of a stopped replica after a recovery has replaced its group, and releases
-   * the replica's claim on its topics and partitions. If the new group starts from this replica's
-   * data, the whole log is applied first, because any entry may have been acknowledged. Can be
-   * retried.
+   * Deletes the Raft log of a stopped replica whose group was replaced by a recovery. The new group
+   * can then take over the topics and partitions. If the new group starts from this replica's data,
+   * the whole log is applied first, because any entry may have been acknowledged. Can be retried.
    */
   public static void release(
       EmbeddedStore store, Path directory, StoredIdentity identity, int group) throws IOException {
@@ -159,7 +157,7 @@ public final class Detachment {
     identity.update(own -> own.releasing(group));
   }
 
-  /** Whether a detach has modified the replica but not completed. */
+  /** Whether a conversion to a standalone store has modified the replica, but has not completed. */
   public static boolean hasBegun(Path directory) throws IOException {
     return FileStatus.exists(directory.resolve(BEGUN));
   }
@@ -172,7 +170,7 @@ public final class Detachment {
   private Outcome run() throws IOException {
     List<Integer> absent = absentGroups();
     List<Integer> groups = groups(absent);
-    for (int group : groups) { // finds gaps before anything is changed
+    for (int group : groups) { // check all Raft logs before changing anything
       read(files(group), applied(files(group)), entry -> {});
       try {
         RaftFiles.checkTail(files(group));
@@ -230,19 +228,19 @@ public final class Detachment {
   }
 
   /**
-   * The groups for which this disk has neither a Raft log nor any partition data. Topic states are
-   * ignored, because an interrupted conversion may have rebuilt them.
+   * The groups for which this disk has neither a Raft log nor any partition data. Topic metadata
+   * does not count, because an interrupted conversion to a standalone store may have rebuilt it.
    */
   private List<Integer> absentGroups() throws IOException {
     DiskIdentity own = identity.current();
     List<String> ids = store.ids().stream().filter(id -> !TopicState.isTopic(id)).toList();
     List<Integer> absent = new ArrayList<>();
     for (int group = 0; group < own.directories(directory).size(); group++) {
-      int holder = own.covering(group).orElse(group);
+      int storedIn = own.covering(group).orElse(group);
       if (KeySpace.hasMessages(group)
-          && !own.founds(holder)
-          && !FileStatus.exists(files(holder))
-          && ids.stream().noneMatch(id -> own.owns(holder, id))) {
+          && !own.founds(storedIn)
+          && !FileStatus.exists(files(storedIn))
+          && ids.stream().noneMatch(id -> own.owns(storedIn, id))) {
         absent.add(group);
       }
     }
@@ -356,7 +354,7 @@ public final class Detachment {
           Proposal.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();
       CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
-          .exceptionally(rejected -> null) // duplicates; the store records all other failures
+          .exceptionally(failure -> null) // ignore duplicates; the store tracks real failures
           .join();
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
       LOG.debug("Skipped an unreadable change, as all nodes do", malformed);

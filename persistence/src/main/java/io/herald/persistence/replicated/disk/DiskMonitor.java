@@ -38,28 +38,21 @@ public final class DiskMonitor implements PeerDisks {
   private static final Logger LOG = LoggerFactory.getLogger(DiskMonitor.class);
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /**
-   * Damage is logged after this time even if no repair can start, for example because there is no
-   * leader.
-   */
+  /** Damage to a log is reported after this time, even if no repair has been able to start. */
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
   /**
-   * The minimum free space that the other members need before a group may stop relying on a replica
-   * whose disk is full. Smaller differences in free space occur even between disks of the same
-   * size, and do not justify losing a replica.
+   * A group tolerates one member's full disk only if its other members have at least this much free
+   * space. A smaller difference in free space is normal, even between disks of the same size.
    */
   private static final long ROOM_BYTES_MIN = 512L << 20;
 
-  /**
-   * A replica that lags by less than this counts as in sync, regardless of the polling interval.
-   */
+  /** A replica that lags by less than this counts as in sync, regardless of the poll interval. */
   private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * A safety margin for a peer's free space: the most that groups without a replica on this node
-   * are assumed to write to the peer's disk between two polls. This node cannot measure those
-   * writes.
+   * A safety margin that is subtracted from a peer's free space. It allows for writes between two
+   * polls by Raft groups that have no replica on this node.
    */
   private static final long UNSEEN_BYTES_MAX = 1L << 30;
 
@@ -74,9 +67,9 @@ public final class DiskMonitor implements PeerDisks {
   record ReplicaDisk(Level disk, boolean keepsUp) {}
 
   /**
-   * What the other members of a group have reported; see {@link PeerDisks}.
+   * The disk space that the other members of a group have reported; see {@link PeerDisks}.
    *
-   * @param usedBytes this node's {@link #usedBytes()} at the time of the poll
+   * @param usedBytes by group, the bytes added to this node's disk before the members were polled
    */
   record Reports(List<Level> all, List<Level> needed, Map<Integer, Long> usedBytes) {
     private static final Comparator<ReplicaDisk> BEST_FIRST =
@@ -85,10 +78,10 @@ public final class DiskMonitor implements PeerDisks {
             .reversed();
 
     /**
-     * Combines the members' disk reports. Lagging replicas are ignored unless they are needed for a
-     * majority, because leaders would otherwise keep deleting messages to free space on them. An
-     * in-sync replica is allowed to run out of space only if the remaining replicas form a majority
-     * and have ample space.
+     * Selects the members whose free space the leader must monitor. A lagging member is selected
+     * only if the group has no majority without it. Otherwise, the leader would keep deleting
+     * messages to free that member's disk. An in-sync member's disk is allowed to fill up only if
+     * the remaining members form a majority and have ample space.
      *
      * @param others the number of other members
      * @return empty if too few members responded to form a majority
@@ -117,15 +110,14 @@ public final class DiskMonitor implements PeerDisks {
   private final Consumer<Throwable> onRepairFailure;
   private boolean wasOtherShort; // a peer was low on space at the last poll; polling thread only
   private long failingSince; // repair thread only; 0 while the disk is healthy
-  private long intactNanos =
-      System.nanoTime(); // repair thread only: when all logs were last intact
+  private long intactNanos = System.nanoTime(); // last time all logs were intact; repair thread
   private volatile boolean hasRepairFailed; // the last repair failed with a local disk error
   private volatile boolean hasSyncFailed; // the last sync failed with a local disk error
   private volatile boolean hasYielded; // topics were failed over because the disk is full
   private volatile boolean hangs;
   private volatile boolean isSlow;
   private volatile long reserveBytes;
-  private volatile long othersFreeBytes; // lowest among the peers; 0 unless a majority has space
+  private volatile long othersFreeBytes; // the free space of the fullest peer; 0 prevents failover
 
   /** {@code onRepairFailure} is called when repairs have been failing for a minute. */
   public DiskMonitor(List<LocalReplica> groups, Consumer<Throwable> onRepairFailure) {
@@ -133,17 +125,15 @@ public final class DiskMonitor implements PeerDisks {
     this.onRepairFailure = onRepairFailure;
   }
 
-  /** The state machines of the local replicas. */
   public List<ReplicaStateMachine> machines() {
     return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
-  /** Whether the disk is failing writes or is stalled. */
   public boolean isFailing() {
     return hasRepairFailed || hasSyncFailed || hangs;
   }
 
-  /** Whether this node's topics are failing over because its disk is full. It still replicates. */
+  /** Whether topics are failing over because this disk is full. The node keeps replicating. */
   public boolean hasYielded() {
     return hasYielded;
   }
@@ -163,7 +153,7 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   public Optional<DiskStatus> status(DiskSpace space) {
-    boolean compresses = space.compression().isPending(); // read before the free space
+    boolean compresses = space.compression().isPending(); // must be read before freeBytes()
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
     return space.absence().isPresent()
         ? Optional.empty()
@@ -172,7 +162,7 @@ public final class DiskMonitor implements PeerDisks {
                 space.totalBytes(), free, reserveBytes, !isFailing() && !hasYielded, compresses));
   }
 
-  /** The free space that other nodes must have to justify running without this replica. */
+  /** The free space that the other nodes need before topics fail over from a full disk. */
   private static long roomBytes(long reserveBytes) {
     return Math.max(ROOM_BYTES_MIN, 2 * reserveBytes);
   }
@@ -193,7 +183,6 @@ public final class DiskMonitor implements PeerDisks {
     return used;
   }
 
-  /** The current key space. Requires that this node knows its cluster. */
   private KeySpace keys() {
     return groups.get(0).group().keys().identity().map().keys();
   }
@@ -220,7 +209,7 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   /**
-   * The disk reports by group. A group keeps its previous reports while too few members respond.
+   * The peers' disk space, by group. A group keeps its old values while too few members respond.
    */
   private Map<Integer, Reports> reports(
       List<LocalReplica> own,
@@ -267,10 +256,7 @@ public final class DiskMonitor implements PeerDisks {
             .orElse(0);
   }
 
-  /**
-   * The disks of a group's other members. Members that have stopped replicating are excluded,
-   * because nothing is stored or deleted there.
-   */
+  /** The disks of a group's other members, except those that have stopped replicating. */
   private static List<ReplicaDisk> copies(
       LocalReplica group, Map<Endpoint, NodeStatus> answers, long index) {
     List<ReplicaDisk> copies = new ArrayList<>();
@@ -290,10 +276,7 @@ public final class DiskMonitor implements PeerDisks {
     return Optional.ofNullable(answers.get(node)).flatMap(NodeStatus::disk);
   }
 
-  /**
-   * Whether another replica's disk is low on space, in which case its free space must be polled
-   * more often.
-   */
+  /** Whether another replica's disk is so low on space that it must be polled more often. */
   public boolean isPeerLowOnSpace() {
     return wasOtherShort || all().stream().anyMatch(other -> other.missingBytes() > 0);
   }
@@ -342,8 +325,8 @@ public final class DiskMonitor implements PeerDisks {
 
   /**
    * Decides whether this node's topics fail over because its disk is full. Replication keeps
-   * filling the disk afterward, so they fail over only if the other nodes have enough space to form
-   * a majority without this node. Topics do not move back while the disk is full.
+   * filling the disk after a failover, so the other nodes must have enough space to continue
+   * without this node. Topics do not move back while the disk is full.
    */
   @Override
   public boolean failOverIf(boolean isFull, long reserveBytes) {
@@ -384,7 +367,7 @@ public final class DiskMonitor implements PeerDisks {
     for (LocalReplica group : groups) {
       try {
         boolean isKnown =
-            !group.members().isEmpty(); // otherwise an unknown member may have a better replica
+            !group.members().isEmpty(); // an unknown member could have a better replica
         if (isKnown && group.machine().isPresent()) {
           group.machine().get().repair(group.others());
         }
@@ -400,7 +383,7 @@ public final class DiskMonitor implements PeerDisks {
           onRepairFailure.accept(e);
         }
       } catch (RuntimeException e) {
-        LOG.debug("cannot repair group {} yet", group.number(), e);
+        LOG.debug("Cannot repair Raft group {} yet", group.number(), e);
       }
     }
     hasRepairFailed = hasFailed;

@@ -18,10 +18,10 @@ import java.util.function.Function;
  */
 record DiskPoll(KeySpace keys, Map<Integer, Reports> reports) {
   Optional<Reports> of(int group) {
-    return Optional.ofNullable(reports.get(keys.holderOf(group)));
+    return Optional.ofNullable(reports.get(keys.selfOrAncestor(group)));
   }
 
-  /** Whether a node's disk is among those that {@code which} selects for a key's group. */
+  /** Whether {@code which} selects the node's disk from the reports for the key's Raft group. */
   boolean has(TopicOrPartition key, Function<Reports, List<Level>> which, String node) {
     return has(keys.groupOf(key.shardHash()), which, node);
   }
@@ -32,10 +32,10 @@ record DiskPoll(KeySpace keys, Map<Integer, Reports> reports) {
   }
 
   /**
-   * Estimates the current free space on the disks that {@code which} selects for a group: the
-   * reported free space, minus what the groups on each disk have stored since the report.
+   * Estimates the current free space on a group's disks: the reported free space, minus what has
+   * been replicated to each disk since the report.
    *
-   * @param usedBytes the current counterpart of {@link Reports#usedBytes}
+   * @param usedBytes the bytes that each group has added to this node's disk so far
    */
   List<Level> estimate(
       int group, Function<Reports, List<Level>> which, Map<Integer, Long> usedBytes) {
@@ -54,8 +54,8 @@ record DiskPoll(KeySpace keys, Map<Integer, Reports> reports) {
             .filter(group -> has(group, Reports::all, disk.node()))
             .mapToLong(group -> now.get(group) - before.getOrDefault(group, 0L))
             .sum();
-    // The estimate ignores compression, so assume that compression may still free space
-    // until a report shows otherwise.
+    // The estimate does not account for compression. Unless the node itself reported
+    // a shortage, assume that compression can still free space.
     boolean isCompressing = disk.isCompressing() || disk.missingBytes() == 0;
     return new Level(disk.node(), disk.freeBytes() - stored, disk.reserveBytes(), isCompressing);
   }

@@ -52,10 +52,10 @@ public record StartupDiskCheck(
   private static final Logger LOG = LoggerFactory.getLogger(StartupDiskCheck.class);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-  /** Gives the nodes of a running cluster time to contact the seeds. */
+  /** Delays bootstrapping, so that the nodes of an existing cluster can contact the seeds first. */
   public interface BootstrapDelay {
     /**
-     * Whether this node has met the conditions for bootstrapping ({@code isAble}) for long enough.
+     * Whether the delay is over. {@code isAble} tells whether this node could bootstrap right now.
      */
     boolean hasPassed(boolean isAble);
   }
@@ -71,7 +71,7 @@ public record StartupDiskCheck(
     Optional<DiskIdentity> stored =
         FileStatus.exists(directory) ? Optional.of(DiskIdentity.read(directory)) : Optional.empty();
     Map<Endpoint, NodeStatus> answers = statuses.pollTransitively(nodes(stored));
-    int bytesMax = // anything the others have stored must fit into the local Raft log
+    int bytesMax = // the local Raft log must accept the largest entry of any node
         IntStream.concat(
                 IntStream.of(settings.changeBytesMax()),
                 answers.values().stream().mapToInt(NodeStatus::changeBytesMax))
@@ -84,14 +84,14 @@ public record StartupDiskCheck(
     DiskIdentity known = stored.get();
     if (!known.self().node().equals(self)) {
       throw new IllegalStateException(
-          ("%s belongs to %s, but this node is %s. Start it with that"
-                  + " --cluster-address, or with another data directory as a new node. Keep this one until"
-                  + " herald cluster remove has removed the old address")
+          ("%s belongs to %s, but this node is %s. Start it with that --cluster-address,"
+                  + " or with another data directory as a new node."
+                  + " Keep this one until herald cluster remove has removed the old address")
               .formatted(directory, known.self().node(), self));
     }
     DiskIdentity own = updated(known.taking(bytesMax), answers.values());
     if (needsNewId(own, answers.values())) {
-      store.syncAll(); // deleted logs must not return after a power loss
+      store.syncAll(); // so that deleted logs cannot reappear after a power loss
       deleteGroups(own);
       own = own.alone(ThreadLocalRandom.current());
     }
@@ -101,19 +101,19 @@ public record StartupDiskCheck(
   }
 
   /**
-   * Merges the other nodes' cluster maps into the stored identity, so that a node that was removed
-   * while it was down learns this before it starts its replicas.
+   * Merges the other nodes' cluster maps into the stored one, so that a node that was removed while
+   * it was down learns this before it starts its replicas.
    */
   private DiskIdentity updated(DiskIdentity stored, Collection<NodeStatus> others)
       throws IOException {
     DiskIdentity own = stored.learning(others);
-    if (own.rejection().isPresent()) {
+    if (own.removalReason().isPresent()) {
       own.write(settings.directory());
       if (settings.rejoins() && own.obsoleteAmong(others, !store.ids().isEmpty())) {
         return renewed(own);
       }
       throw new IllegalStateException(
-          own.rejection().get()
+          own.removalReason().get()
               + (settings.rejoins()
                   ? ". --cluster-rejoin keeps the data, because a Raft group is unavailable or has been recovered"
                   : ""));
@@ -127,7 +127,7 @@ public record StartupDiskCheck(
    */
   private DiskIdentity renewed(DiskIdentity removed) throws IOException {
     LOG.info(
-        "This node has been removed from the cluster; it deletes its data and joins as a new node");
+        "This node has been removed from the cluster; deleting its data and joining as a new node");
     for (String id : ReplicaStateMachine.allIds(store, any -> true)) {
       store.purgeHere(id).join();
     }
@@ -139,7 +139,7 @@ public record StartupDiskCheck(
     return removed.alone(ThreadLocalRandom.current());
   }
 
-  /** Whether the disk needs a new member ID, because it is empty but may once have had data. */
+  /** Whether this node needs a new member ID, because its disk is empty but may have had data. */
   private boolean needsNewId(DiskIdentity own, Collection<NodeStatus> others) throws IOException {
     boolean isSpare =
         own.claims().isEmpty()
@@ -169,8 +169,8 @@ public record StartupDiskCheck(
   }
 
   /**
-   * Waits until a node with a store may bootstrap a cluster. Nothing has been written yet, so the
-   * store can still run standalone if the node is stopped or rejected.
+   * Waits until this formerly standalone node may bootstrap a cluster from its existing data.
+   * Nothing has been written yet, so if the wait fails, the node can still run standalone.
    */
   private DiskIdentity.Cluster awaitSeeds(DiskIdentity first, BootstrapDelay delay)
       throws IOException {
@@ -180,7 +180,7 @@ public record StartupDiskCheck(
     while (true) {
       List<Endpoint> seeds = settings.members();
       Admission.Entry entry = Admission.enter(own, true, seeds, statuses.pollTransitively(seeds));
-      if (entry.isRejected()) {
+      if (entry.isFatal()) {
         throw new IllegalStateException(entry.reason());
       } else if (delay.hasPassed(entry.cluster().isPresent())) {
         return entry.cluster().orElseThrow();
@@ -194,9 +194,7 @@ public record StartupDiskCheck(
     }
   }
 
-  /**
-   * The nodes to poll: the seeds and the registered nodes, since all seeds may have been removed.
-   */
+  /** The seeds and all registered nodes, because every seed may have left the cluster. */
   private List<Endpoint> nodes(Optional<DiskIdentity> stored) {
     return Stream.concat(
             settings.members().stream(),
@@ -220,17 +218,7 @@ public record StartupDiskCheck(
           .forEach(
               group -> losses.put(group, "the Raft logs are missing in " + settings.directory()));
     }
-    List<Integer> acknowledgedMore = new ArrayList<>();
-    for (int number = 0; number < groups.size(); number++) {
-      try {
-        if (!FileStatus.exists(RaftFiles.quarantine(groups.get(number)))
-            && hasLostEntries(own, number, others)) {
-          acknowledgedMore.add(number);
-        }
-      } catch (RaftFiles.DamagedException damaged) {
-        losses.put(number, damaged.getMessage());
-      }
-    }
+    List<Integer> acknowledgedMore = checkLogs(own, others, losses);
     // If the disk was rolled back, votes and entries may be missing from every group.
     boolean isRestored = false;
     for (int number : acknowledgedMore) {
@@ -241,7 +229,7 @@ public record StartupDiskCheck(
           || (isRestored && FileStatus.exists(groups.get(number)))) {
         losses.putIfAbsent(
             number,
-            "this disk is missing data that it acknowledged, possibly because of a" + " restore");
+            "this disk is missing data that it acknowledged, possibly because of a restore");
       }
     }
     if (losses.isEmpty()) {
@@ -259,6 +247,27 @@ public record StartupDiskCheck(
   }
 
   /**
+   * Returns the groups that lost acknowledged entries. Adds groups with corrupt files to losses.
+   */
+  private List<Integer> checkLogs(
+      DiskIdentity own, Collection<NodeStatus> others, Map<Integer, String> losses)
+      throws IOException {
+    List<Path> groups = files(own);
+    List<Integer> acknowledgedMore = new ArrayList<>();
+    for (int number = 0; number < groups.size(); number++) {
+      try {
+        if (!FileStatus.exists(RaftFiles.quarantine(groups.get(number)))
+            && hasLostEntries(own, number, others)) {
+          acknowledgedMore.add(number);
+        }
+      } catch (RaftFiles.DamagedException damaged) {
+        losses.put(number, damaged.getMessage());
+      }
+    }
+    return acknowledgedMore;
+  }
+
+  /**
    * Whether a replica is missing entries that it acknowledged. If a recovery has replaced the
    * replica's group, its log belongs to the old group and counts as empty.
    */
@@ -271,9 +280,8 @@ public record StartupDiskCheck(
   }
 
   /**
-   * Checks the files of a group and sets the expected lengths of its logs in the store.
-   *
-   * @return the index of the last entry; −1 if there is none
+   * Checks a group's Raft files, and tells the store how long each of the group's logs must be.
+   * Returns the index of the last Raft entry, or −1 if there is none.
    */
   private long check(Path group, Predicate<String> isMine) throws IOException {
     if (RaftFiles.hasNeverStarted(group)) {

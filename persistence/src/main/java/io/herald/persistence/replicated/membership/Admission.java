@@ -37,18 +37,18 @@ public final class Admission {
   private Admission() {}
 
   /**
-   * The decision for a node that has no cluster yet.
+   * The decision for a node that has no cluster yet: it joins one, waits or refuses to start.
    *
-   * @param cluster the cluster to join; empty if the node must wait or is rejected
-   * @param isRejected whether the rejection is permanent
-   * @param reason a message for the operator, if there is no cluster
+   * @param cluster the cluster to join; empty otherwise
+   * @param isFatal whether waiting would not help, so that the node refuses to start
+   * @param reason tells the operator why the node does not join
    */
-  public record Entry(Optional<Cluster> cluster, boolean isRejected, String reason) {
+  public record Entry(Optional<Cluster> cluster, boolean isFatal, String reason) {
     private static Entry into(Cluster cluster) {
       return new Entry(Optional.of(cluster), false, "");
     }
 
-    private static Entry rejected(String reason) {
+    private static Entry fatal(String reason) {
       return new Entry(Optional.empty(), true, reason);
     }
 
@@ -74,10 +74,9 @@ public final class Admission {
   }
 
   /**
-   * The nodes that a node without a cluster must poll in addition to its seeds. Empty if the node
-   * may not bootstrap, or if a responding node already belongs to a cluster.
-   *
-   * @param answers the statuses of the seeds, and of the nodes that those statuses mention
+   * The additional nodes, besides the seeds, that must respond before this node bootstraps a
+   * cluster. Empty if this node may not bootstrap, or if a node in {@code answers} already has a
+   * cluster.
    */
   public static List<Endpoint> contacts(
       NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> answers) {
@@ -110,7 +109,7 @@ public final class Admission {
       Cluster cluster = clustered.get().cluster().orElseThrow();
       Endpoint node = clustered.get().self().node();
       if (hasStore) {
-        return Entry.rejected(bothHaveData(node));
+        return Entry.fatal(bothHaveData(node));
       }
       return cluster.founders().contains(own.self())
               || parts(cluster, others.values())
@@ -123,7 +122,7 @@ public final class Admission {
       String bootstrap =
           "To bootstrap a new cluster, list at least three seeds, including this node";
       return hasStore
-          ? Entry.rejected("this node has data, so it cannot join another cluster. " + bootstrap)
+          ? Entry.fatal("this node has data, so it cannot join another cluster. " + bootstrap)
           : Entry.waiting(
               "Waiting to join the cluster of %s. %s".formatted(names(seeds, " or "), bootstrap));
     }
@@ -146,24 +145,12 @@ public final class Admission {
                   ? ". This node has data, so the others must start with empty data directories"
                   : ""));
     }
-    List<Endpoint> uncertain =
-        Stream.of(
-                own.nodes(),
-                others.keySet().stream(),
-                others.values().stream().flatMap(NodeStatus::nodes))
-            .flatMap(nodes -> nodes)
-            .filter(node -> !node.equals(own.self().node()))
-            // A node that has claimed a group may have part of a replica, even if the
-            // controller has not registered it.
-            .filter(node -> !others.containsKey(node) || !others.get(node).claims().isEmpty())
-            .distinct()
-            .sorted(Placement.BY_NAME)
-            .toList();
+    List<Endpoint> uncertain = mayHaveData(own, others);
     if (!uncertain.isEmpty()) {
       return Entry.waiting(
-          ("Waiting for %s, whose cluster includes this node's seeds. To abandon that cluster and"
-                  + " bootstrap a new one, stop all of its nodes, and then give the seeds new data"
-                  + " directories")
+          ("Waiting for %s, whose cluster includes this node's seeds."
+                  + " To abandon that cluster and bootstrap a new one, stop all of its nodes,"
+                  + " and then give the seeds new data directories")
               .formatted(names(uncertain, " or ")));
     }
     List<RaftMember> founders =
@@ -177,16 +164,33 @@ public final class Admission {
     if (hasStore) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
-    RaftMember
-        first = // sort by self-reported address, because other nodes may use a different form of it
-        founders.stream()
-                .min(Comparator.comparing(founder -> founder.node().toString()))
-                .orElseThrow();
+    return bootstrapIfFirst(own, founders, others.values());
+  }
+
+  /** The known nodes that have not responded, or that report at least part of a replica. */
+  private static List<Endpoint> mayHaveData(NodeStatus own, Map<Endpoint, NodeStatus> others) {
+    return Stream.of(
+            own.nodes(),
+            others.keySet().stream(),
+            others.values().stream().flatMap(NodeStatus::nodes))
+        .flatMap(nodes -> nodes)
+        .filter(node -> !node.equals(own.self().node()))
+        .filter(node -> !others.containsKey(node) || !others.get(node).claims().isEmpty())
+        .distinct()
+        .sorted(Placement.BY_NAME)
+        .toList();
+  }
+
+  private static Entry bootstrapIfFirst(
+      NodeStatus own, List<RaftMember> founders, Collection<NodeStatus> others) {
+    // Compare the addresses that the nodes report, because seed lists may spell them differently.
+    RaftMember first =
+        founders.stream().min(Comparator.comparing(each -> each.node().toString())).orElseThrow();
     Map<RaftMember, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
-    others.values().forEach(other -> zones.put(other.self(), other.zone()));
+    others.forEach(other -> zones.put(other.self(), other.zone()));
     List<RaftMember> ring = Placement.ring(founders, zones);
     return first.equals(own.self())
-        ? Entry.into(Cluster.begin(own.name(), own.self(), ring, seeds.size()))
+        ? Entry.into(Cluster.begin(own.name(), own.self(), ring, founders.size()))
         : Entry.waiting("Waiting for " + first.node() + " to bootstrap the cluster");
   }
 
@@ -198,11 +202,7 @@ public final class Admission {
         .formatted(other);
   }
 
-  /**
-   * Finds a node that belongs to another cluster.
-   *
-   * @param cluster this node's cluster; empty if it has none
-   */
+  /** Returns a fatal decision if one of {@code others} has another cluster name or ID. */
   public static Optional<Entry> otherCluster(
       String name, Optional<Cluster> cluster, Map<Endpoint, NodeStatus> others) {
     Optional<Cluster> known =
@@ -220,7 +220,7 @@ public final class Admission {
         .findFirst()
         .map(
             other ->
-                Entry.rejected(
+                Entry.fatal(
                     ("%s belongs to another cluster (%s instead of %s). Check --cluster-name and"
                             + " --cluster-seed. Two clusters cannot be merged, and each may have the only copy"
                             + " of some messages")
@@ -239,7 +239,7 @@ public final class Admission {
    *
    * @param own the status of its replica; empty if it has none
    * @param others the statuses of the replicas on other nodes
-   * @param isWanted whether it should have a replica according to {@link ClusterMap#wants}
+   * @param isWanted whether it should have a replica according to the cluster map
    */
   public static Step next(
       RaftMember self,
@@ -252,7 +252,8 @@ public final class Admission {
           : Step.STAY;
     }
     long term = own.map(part -> part.content().lastTerm()).orElse(0L);
-    // Ignore a deposed leader, which cannot know if its successor relies on this replica.
+    // Ignore a leader from an older term. It cannot know whether the current leader
+    // relies on this replica.
     Optional<GroupStatus> leader = leader(others).filter(part -> part.content().lastTerm() >= term);
     if (leader.isEmpty()) {
       return Step.WAIT;
@@ -262,12 +263,14 @@ public final class Admission {
     if (isWanted || replacesLostDisk(self, leader.get().members())) {
       return Step.COPY;
     }
-    return leader.get().hasReleased(self) ? Step.PASS : Step.WAIT; // a move may have been canceled
+    return leader.get().hasReleased(self)
+        ? Step.PASS
+        : Step.WAIT; // WAIT while the leader may still rely on this replica
   }
 
   /**
-   * The members that a group no longer needs, because all of its assigned nodes have joined. They
-   * may be removed once the replicas of those nodes are known to be intact.
+   * The members that are no longer assigned to a group; empty until all assigned nodes have joined
+   * it. These members may be removed once the assigned nodes' replicas are known to be intact.
    */
   public static List<RaftMember> surplus(List<RaftMember> members, List<Endpoint> assigned) {
     boolean isComplete =
@@ -298,8 +301,8 @@ public final class Admission {
   }
 
   /**
-   * Whether this node has no data yet, and the cluster that it was about to join no longer exists
-   * on any seed. The node may then join another cluster.
+   * Whether the cluster that this node was about to join no longer exists. That is the case if this
+   * node has no data yet, all seeds have responded, and no responding node belongs to that cluster.
    */
   public static boolean isGone(
       NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
@@ -311,10 +314,7 @@ public final class Admission {
             .noneMatch(offered -> offered.id().equals(own.clusterId()));
   }
 
-  /**
-   * The leader of a group, if any. If two nodes claim leadership, the one with the lower commit
-   * index has been deposed.
-   */
+  /** The leader of a group. If two nodes claim to lead, the one with the higher commit index. */
   public static Optional<GroupStatus> leader(Collection<GroupStatus> parts) {
     return parts.stream()
         .filter(GroupStatus::leads)
@@ -327,10 +327,7 @@ public final class Admission {
         && members.stream().anyMatch(member -> member.node().equals(self.node()));
   }
 
-  /**
-   * The members of a group after adding this member, which replaces any member with the same node
-   * address and an older disk.
-   */
+  /** The members plus {@code self}, which replaces any member that has the same address. */
   public static List<RaftMember> with(RaftMember self, List<RaftMember> members) {
     List<RaftMember> all =
         members.stream()
@@ -389,10 +386,8 @@ public final class Admission {
     if (missing > silent.size()) {
       return "No leader can be elected: %s; see herald cluster recover".formatted(lost);
     }
-    String awaited =
-        missing == 1
-            ? names(silent, " or ")
-            : (missing < silent.size() ? missing + " of " : "") + names(silent, " and ");
+    String howMany = missing > 1 && missing < silent.size() ? missing + " of " : "";
+    String awaited = howMany + names(silent, missing == 1 ? " or " : " and ");
     return renewed.isEmpty()
         ? "Waiting for %s: a leader needs the votes of %d of the %d replicas"
             .formatted(awaited, quorum, members)

@@ -6,7 +6,8 @@ import java.util.List;
 
 /**
  * The controller's target placement of replicas ({@link Placement}). Nodes converge on it, but only
- * a group's Raft configuration determines who votes, so an outdated copy cannot cause data loss.
+ * a group's Raft configuration determines who votes, so an outdated assignment cannot cause data
+ * loss.
  *
  * @param version increases with each change; 0 before the first
  * @param nodes the registered nodes, at most one per address

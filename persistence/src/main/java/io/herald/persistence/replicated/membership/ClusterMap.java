@@ -31,14 +31,11 @@ public record ClusterMap(
    * @param generation 0 at bootstrap; a group created by a split or recovery has a higher
    *     generation than its predecessor
    * @param founders the initial members
-   * @param recoveredMillis when its keys were last recovered, in epoch milliseconds; 0 = never
+   * @param recoveredMillis when its data was last recovered, in epoch milliseconds; 0 = never
    */
   public record Group(
       int number, UUID id, int generation, List<RaftMember> founders, long recoveredMillis) {
-    /**
-     * Combines the generation and a term into an epoch, which increases across splits and
-     * recoveries.
-     */
+    /** Turns a Raft term into an epoch, which keeps increasing across splits and recoveries. */
     public long epoch(long term) {
       return (long) generation << Integer.SIZE | term;
     }
@@ -67,12 +64,11 @@ public record ClusterMap(
     return groups.get(number);
   }
 
-  /** The registered nodes that have not been removed. */
   public List<Assignment.Node> nodes() {
     return assignment.nodes().stream().filter(node -> !removed.contains(node.member())).toList();
   }
 
-  /** The addresses of the registered nodes, or of the founders until there are any. */
+  /** The addresses of the registered nodes, or of the initial members if none is registered yet. */
   Stream<Endpoint> addresses() {
     return nodes().isEmpty()
         ? group(KeySpace.METADATA).founders().stream().map(RaftMember::node)
@@ -104,12 +100,10 @@ public record ClusterMap(
         : assigned.contains(member.node());
   }
 
-  /** Whether any group has ever been recovered. */
   boolean hasRecovered() {
     return groups.stream().anyMatch(group -> group.recoveredMillis() > 0);
   }
 
-  /** Whether a group should split now. */
   public boolean wantsSplit(int group) {
     return assignment.groups() > groups.size() && keys().nextToSplit() == group;
   }
@@ -119,7 +113,7 @@ public record ClusterMap(
     return UUID.nameUUIDFromBytes(Json.write(this)).toString();
   }
 
-  /** Combines the newest parts of two copies. */
+  /** Combines two copies of the cluster map, taking the newer version of each part. */
   public ClusterMap merge(ClusterMap other) {
     List<Group> newest = new ArrayList<>(groups);
     for (Group theirs : other.groups) {
@@ -135,12 +129,7 @@ public record ClusterMap(
         .without(other.removed);
   }
 
-  /**
-   * The map after the next split.
-   *
-   * @param members the members of the splitting group, at least three; they become the new group's
-   *     initial members
-   */
+  /** Returns a copy with one more group, which is split off an existing group. */
   public ClusterMap split(List<RaftMember> members) {
     Group parent = group(keys().nextToSplit());
     Group child = parent.successor(groups.size(), members, parent.recoveredMillis());

@@ -26,18 +26,18 @@ import java.util.stream.Stream;
  * This node's member ID, its cluster and its replicas. They share one file alongside the Raft logs,
  * so that a split can move topics and partitions from one replica to another atomically.
  *
- * @param changeBytesMax the largest change that this node must be able to read, regardless of the
- *     current settings
- * @param cluster empty until the node has bootstrapped or discovered one
+ * @param changeBytesMax the size of the largest replicated write that this node must be able to
+ *     read, regardless of the current settings
+ * @param cluster empty until the node has bootstrapped or discovered a cluster
  * @param map this node's copy of the cluster map; present if and only if {@code cluster} is
- * @param claims by group, the topics and partitions that the local replica may change. A claim
- *     exists from before a replica's files are created until its data is deleted
- * @param recovering the groups that a recovery restarts on this node, until they have a claim
- * @param contactedBy cluster nodes that contacted this disk before it joined a cluster, or that it
- *     knew under an earlier ID
+ * @param claims by group, the topics and partitions that the local replica may change. A claim is
+ *     added before the replica's files are created, and removed when its data is deleted
+ * @param recovering the groups that this node must restart for a recovery and has not yet claimed
+ * @param contactedBy cluster nodes that contacted this node before it joined a cluster, or that it
+ *     knew under an earlier member ID
  * @param copiedMillis when a node of this cluster last detected that its data directory is a copy;
- *     0 = never. All nodes adopt the highest value, which changes the owner of their objects in the
- *     archive
+ *     0 = never. All nodes adopt the highest value. A new value changes the owner ID that they use
+ *     for archive objects
  */
 public record DiskIdentity(
     RaftMember self,
@@ -56,13 +56,11 @@ public record DiskIdentity(
    * @param id unique, even among clusters with the same name
    * @param parts the initial number of Raft groups
    * @param founders the initial members, in the order of {@link Placement#ring}
-   * @param restoredMillis the {@link RestoreMark} of the bootstrapping node, which all nodes need
+   * @param restoredMillis when the bootstrapping node's store was restored; see {@link
+   *     RestoreMark}. All nodes need this time
    */
   public record Cluster(String id, int parts, List<RaftMember> founders, long restoredMillis) {
-    /**
-     * Creates a cluster that is bootstrapped by a single member. This happens at most once per disk
-     * ID.
-     */
+    /** Creates a cluster. Its ID is unique, because each disk bootstraps at most one cluster. */
     static Cluster begin(String name, RaftMember first, List<RaftMember> founders, int nodes) {
       return new Cluster(name + "/" + first.disk(), KeySpace.initialGroups(nodes), founders, 0);
     }
@@ -117,10 +115,7 @@ public record DiskIdentity(
         .toList();
   }
 
-  /**
-   * Returns a copy that belongs to the given cluster, with a claim on each Raft group that this
-   * node must bootstrap as an initial member.
-   */
+  /** Joins a cluster, and records the groups that this node must bootstrap as an initial member. */
   public DiskIdentity in(Cluster found) {
     ClusterMap initial = found.initialMap();
     Map<Integer, Claim> founded =
@@ -141,8 +136,8 @@ public record DiskIdentity(
   }
 
   /**
-   * The status to report to other nodes. It advertises the cluster for new nodes to join only if
-   * this node is bootstrapping the cluster, is registered in it or stores some of its data.
+   * The status to report to other nodes. The status invites new nodes to join the cluster only if
+   * this node is bootstrapping the cluster, is a registered member, or stores cluster data.
    */
   public NodeStatus status(
       String name,
@@ -216,8 +211,8 @@ public record DiskIdentity(
   }
 
   /**
-   * Returns a copy whose {@link #copiedMillis} is at least {@code millis}. Changes nothing if this
-   * disk has no cluster, because it then has no objects in the archive.
+   * Records that a node of this cluster detected a copied data directory at the given time. Ignores
+   * older times. Does nothing if this disk has no cluster, and thus no objects in the archive.
    */
   public DiskIdentity copiedAt(long millis) {
     return cluster.isEmpty() || millis <= copiedMillis
@@ -226,33 +221,35 @@ public record DiskIdentity(
             self, changeBytesMax, cluster, map, claims, recovering, contactedBy, millis);
   }
 
-  /** Why this disk must not take part in its cluster; empty if it may. */
-  public Optional<String> rejection() {
-    return map.filter(known -> known.removed().contains(self))
-        .map(
-            any ->
-                ("this node (%s) has been removed from the replicated store. "
-                        + (map.get().hasRecovered()
-                            ? "A recovery has continued without this disk, so it may have the only"
-                                + " copy of some messages; herald cluster recover --standalone"
-                                + " makes them readable. To add the node again, start it with"
-                                + " another data directory"
-                            : "To add it again, move its data directory aside and restart it"))
-                    .formatted(self.node()));
+  /** A message for the operator if this disk has been removed from its cluster; otherwise empty. */
+  public Optional<String> removalReason() {
+    if (map.isEmpty() || !map.get().removed().contains(self)) {
+      return Optional.empty();
+    }
+    String advice =
+        map.get().hasRecovered()
+            ? "A recovery has continued without this disk,"
+                + " so it may have the only copy of some messages;"
+                + " herald cluster recover --standalone makes them readable."
+                + " To add the node again, start it with another data directory"
+            : "To add it again, move its data directory aside and restart it";
+    return Optional.of(
+        "this node (%s) has been removed from the replicated store. %s"
+            .formatted(self.node(), advice));
   }
 
   /**
-   * Whether this disk has been removed and its data is safe to delete, because the running cluster
-   * has all of it. The disk may have the only copy of some messages until all groups confirm the
-   * removal, or if there has been a recovery.
+   * Whether this disk has been removed from the cluster and its data is safe to delete. The disk
+   * may have the only copy of some messages until all groups confirm the removal, or if the cluster
+   * has been through a recovery.
    *
-   * @param hasLogs whether the store contains any logs; during a recovery, logs can exist without a
-   *     claim
+   * @param hasLogs whether the store contains any data. During a recovery, the store can contain
+   *     data even though this node has no replica
    */
   public boolean obsoleteAmong(Collection<NodeStatus> others, boolean hasLogs) {
     Map<Endpoint, NodeStatus> trusted = new HashMap<>();
     others.stream().filter(this::trusts).forEach(other -> trusted.put(other.self().node(), other));
-    if (rejection().isEmpty() || trusted.isEmpty()) {
+    if (removalReason().isEmpty() || trusted.isEmpty()) {
       return false;
     }
     var survey = new Survey(map.orElseThrow(), trusted);
@@ -267,8 +264,7 @@ public record DiskIdentity(
   }
 
   /**
-   * Merges the cluster maps from the trusted statuses. A status is skipped if any of those maps
-   * lists its sender as removed.
+   * Merges the cluster maps of this cluster's nodes, except nodes that any map lists as removed.
    */
   public DiskIdentity learning(Collection<NodeStatus> others) {
     List<NodeStatus> trusted =
@@ -284,9 +280,9 @@ public record DiskIdentity(
   }
 
   /**
-   * Merges another copy of the cluster map. If a recovery restarts a group on this node, the group
-   * is added to {@code recovering} only when it first appears in the map, so it is started only
-   * once.
+   * Merges another copy of the cluster map. If the merge adds a group that this node must restart
+   * for a recovery, the group is added to {@code recovering}. Groups that were already in the map
+   * are not added, so that none is restarted twice.
    */
   public DiskIdentity learning(ClusterMap other) {
     ClusterMap before = map.orElseThrow();
@@ -317,8 +313,8 @@ public record DiskIdentity(
   }
 
   /**
-   * The mapping of keys to groups that the local replica of a group uses, which may lag behind the
-   * latest splits. If there is no local replica, the latest mapping.
+   * The mapping of topics and partitions to Raft groups as of the last split that a group's local
+   * replica has applied. The latest mapping if there is no local replica.
    */
   public KeySpace keysFor(int group) {
     KeySpace newest = map.orElseThrow().keys();
@@ -332,7 +328,7 @@ public record DiskIdentity(
   }
 
   /**
-   * The ancestor group whose local replica has not split yet, and so still has this group's keys.
+   * The parent that this group was split from, if the parent's replica has not applied the split.
    */
   public Optional<Integer> covering(int group) {
     return Claim.covering(claims, map.orElseThrow().keys(), group);
@@ -355,7 +351,7 @@ public record DiskIdentity(
         .isPresent();
   }
 
-  /** Whether this node may join or leave a group, because no split or recovery needs its keys. */
+  /** Whether this node may join or leave a group: no bootstrap, split or recovery is pending. */
   public boolean mayChange(int group) {
     return !founds(group)
         && !superseded(group)
@@ -370,36 +366,34 @@ public record DiskIdentity(
     return recovering.contains(map.orElseThrow().keys().groupOf(id));
   }
 
-  /**
-   * Whether a recovery restarts a group on this node from the data in the given group's replica.
-   */
+  /** Whether a group that this node is recovering takes its data from the given group's replica. */
   public boolean feedsRecovery(int group) {
-    return recovering.stream().anyMatch(each -> keysFor(group).holderOf(each) == group);
+    return recovering.stream().anyMatch(each -> keysFor(group).selfOrAncestor(each) == group);
   }
 
-  /** Claims a group's current keys for a new replica. */
+  /** Records that a new local replica takes over the group's current topics and partitions. */
   public DiskIdentity joining(ClusterMap.Group group) {
     return with(group.number(), new Claim(group.id(), map.orElseThrow().groups().size(), false));
   }
 
-  /** Returns a copy without the claim of a group's local replica on its topics and partitions. */
+  /** Records that the group's local replica no longer controls any topics or partitions. */
   public DiskIdentity releasing(int group) {
     Map<Integer, Claim> next = new HashMap<>(claims);
     next.remove(group);
     return with(next, recovering);
   }
 
-  /** Whether a map in a group's Raft log is a split that the local replica has yet to perform. */
+  /** Whether {@code entry}, from the group's Raft log, has a split that is not yet applied here. */
   public boolean splits(int group, ClusterMap entry) {
     return entry.keys().hasSplitSince(group, keysFor(group).groups());
   }
 
   /**
-   * Performs a split: passes keys from the parent's replica to the new group, which is the last
-   * group in {@code entry}. See {@link #splits}.
+   * Passes topics and partitions from the parent's local replica to the group that is split off,
+   * which is the last group in {@code entry}.
    *
-   * @param hasData whether the store durably contains all data of those keys. If not, even a
-   *     founder joins the new group like a node that has lost its replica
+   * @param hasData whether the store durably has all of their data. If not, this node joins the new
+   *     group like a node that has lost its replica
    */
   public DiskIdentity splitting(int parent, ClusterMap entry, boolean hasData) {
     int groups = entry.groups().size();
@@ -411,8 +405,9 @@ public record DiskIdentity(
   }
 
   /**
-   * Shrinks the local replica's claim after it has caught up from the snapshot of a replica that
-   * has applied more splits. This node does not bootstrap the groups that those splits created.
+   * Records that a group's local replica has caught up from a snapshot instead of applying the
+   * group's splits. The replica releases the topics and partitions that were split off. This node
+   * does not bootstrap the new groups.
    */
   public DiskIdentity skipping(int group, ClusterMap theirs, int groups) {
     Claim own = claim(group).orElseThrow();
@@ -421,8 +416,8 @@ public record DiskIdentity(
   }
 
   /**
-   * Adds a claim for each group that a recovery restarts on this node, provided that no old local
-   * replica still claims the group's keys.
+   * Claims the topics and partitions of each group that this node is recovering. A group is skipped
+   * while an older local replica still controls its topics and partitions.
    */
   public DiskIdentity claimingRecovered() {
     DiskIdentity next = this;
@@ -437,7 +432,7 @@ public record DiskIdentity(
     return next;
   }
 
-  /** Returns a copy that will not restart a recovered group. */
+  /** Returns a copy in which this node no longer has to restart the group for a recovery. */
   public DiskIdentity notRecovering(int group) {
     Set<Integer> rest = new HashSet<>(recovering);
     rest.remove(group);
@@ -451,7 +446,7 @@ public record DiskIdentity(
         .orElse(this);
   }
 
-  /** Returns a copy that will not bootstrap any of the groups that this node has claimed. */
+  /** Returns a copy in which this node no longer has to bootstrap any group. */
   public DiskIdentity bootstrappingNothing() {
     DiskIdentity next = this;
     for (int group : claims.keySet()) {

@@ -42,7 +42,7 @@ public record GroupStatus(
     public static final int ALL_COPIED = 100;
     public static final long UNMEASURED = -1;
 
-    /** For a status that describes only the members. */
+    /** A placeholder for use in a status that reports only the group's membership. */
     public static final Content UNKNOWN = new Content(0, -1, 0, 0, false);
 
     /** The order in which Raft compares logs in an election. */
@@ -56,7 +56,7 @@ public record GroupStatus(
 
   /**
    * Whether this replica has committed a configuration that excludes {@code member} and is newer
-   * than the configuration in that member's status, {@code its}.
+   * than the configuration that the member reports in {@code its}.
    */
   boolean excludes(RaftMember member, GroupStatus its) {
     return since > its.since() && since <= committed && !members.contains(member);
@@ -70,15 +70,11 @@ public record GroupStatus(
     return members.contains(member) && !joining.contains(member);
   }
 
-  /**
-   * Whether this leader no longer depends on a member's entries or votes, and no future leader
-   * will.
-   */
+  /** Whether the member's removal is committed, and the leader no longer tracks its progress. */
   boolean hasReleased(RaftMember member) {
     return since <= committed && !members.contains(member) && !confirmed.containsKey(member.disk());
   }
 
-  /** Whether a member is known to have stored an entry. */
   boolean hasConfirmed(RaftMember member, long entry) {
     return confirmed.getOrDefault(member.disk(), -1L) >= entry;
   }

@@ -28,9 +28,7 @@ public final class Json {
 
   private Json() {}
 
-  /**
-   * Parses an endpoint. Endpoints are encoded as strings, because their getters would query DNS.
-   */
+  /** Endpoints are encoded as strings, because serializing their getters would query DNS. */
   private static final class EndpointParser extends JsonDeserializer<Endpoint> {
     @Override
     public Endpoint deserialize(JsonParser parser, DeserializationContext context)
@@ -47,7 +45,6 @@ public final class Json {
     }
   }
 
-  /** Reads all remaining bytes. */
   public static <T> T read(ByteBuffer bytes, Class<T> type) throws IOException {
     var rest = new byte[bytes.remaining()];
     bytes.get(rest);

@@ -20,7 +20,7 @@ import java.util.stream.IntStream;
  * @param groups their current number, including the metadata group
  */
 public record KeySpace(int initialGroups, int groups) {
-  /** The group that records the {@link Assignment}. */
+  /** The Raft group that stores which nodes replicate each group. It has no messages. */
   public static final int METADATA = 0;
 
   private static final int MODULUS_MIN = 3;
@@ -30,7 +30,7 @@ public record KeySpace(int initialGroups, int groups) {
     return 1 + Math.max(MODULUS_MIN, nodes);
   }
 
-  /** The same cluster at a time when it had this many groups. */
+  /** The mapping of keys to groups when this cluster had {@code count} groups. */
   public KeySpace at(int count) {
     return new KeySpace(initialGroups, count);
   }
@@ -39,12 +39,10 @@ public record KeySpace(int initialGroups, int groups) {
     return group != METADATA;
   }
 
-  /** The group of a persistence ID. */
   public int groupOf(String id) {
     return groupOf(TopicOrPartition.of(id).shardHash());
   }
 
-  /** The group of a {@link TopicOrPartition#shardHash}. */
   public int groupOf(int hash) {
     int modulus = modulusFor(groups - 1);
     int remainder = Math.floorMod(hash, modulus);
@@ -59,28 +57,22 @@ public record KeySpace(int initialGroups, int groups) {
     return OptionalInt.of(at(child).groupOf(child - 1));
   }
 
-  /** The group that splits next. */
   public int nextToSplit() {
     return parent(groups).orElseThrow();
   }
 
-  /**
-   * The group that has a group's keys now: the group itself if it exists yet, or else an ancestor.
-   */
-  public int holderOf(int group) {
-    return group < groups ? group : holderOf(parent(group).orElseThrow());
+  /** The group itself if it exists yet; otherwise the existing group that it will be split from. */
+  public int selfOrAncestor(int group) {
+    return group < groups ? group : selfOrAncestor(parent(group).orElseThrow());
   }
 
-  /** Whether a group has lost keys since there were this many groups. */
+  /** Whether a group has been split since the cluster had {@code earlierGroups} groups. */
   public boolean hasSplitSince(int group, int earlierGroups) {
     return IntStream.range(earlierGroups, groups)
         .anyMatch(child -> parent(child).equals(OptionalInt.of(group)));
   }
 
-  /**
-   * The number of groups needed so that each node can lead one and all data groups are equal in
-   * size.
-   */
+  /** The number of groups that lets every node lead a group and divides the hashes evenly. */
   int groupsFor(int nodes) {
     return 1 + modulusFor(Math.max(nodes, groups - 1));
   }

@@ -10,18 +10,19 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * The status that a node reports.
+ * The status that a node reports. See {@link DiskIdentity} for {@code claims}, {@code recovering},
+ * {@code contactedBy} and {@code copiedMillis}.
  *
  * @param name the configured cluster name
- * @param zone its failure domain; empty if it has none
- * @param disk empty if its data directory is missing
- * @param cluster empty unless the node has data from a cluster or is registered in it
- * @param clusterId the cluster that it has joined, even without data; otherwise empty
- * @param map its cluster map; omitted if the requesting node has an identical copy
- * @param claims see {@link DiskIdentity}, which also describes {@code recovering}
- * @param parts the statuses of its running replicas
+ * @param zone the node's failure domain; empty if it has none
+ * @param disk empty if the node's data directory is missing
+ * @param cluster empty unless the node has data from a cluster or is registered in one
+ * @param clusterId the ID of the cluster that the node has joined; empty if it has joined none
+ * @param map the node's cluster map; omitted if the requesting node has an identical copy
+ * @param claims the topics and partitions that each local replica may change
+ * @param parts the statuses of the node's running replicas
  * @param quarantined the groups whose replica on this node is damaged and has no vote
- * @param contactedBy see {@link DiskIdentity}, which also describes {@code copiedMillis}
+ * @param contactedBy cluster nodes that contacted this node before it joined, or under an old ID
  */
 public record NodeStatus(
     String name,
@@ -43,12 +44,12 @@ public record NodeStatus(
   /**
    * The part of a node's status that exists only while the node is running.
    *
-   * @param leaders the leaders that its replicas know of, by group
-   * @param contacts the number of nodes that it reaches on both the Raft port and the cluster port
-   * @param unstable the nodes to which its connections keep breaking
-   * @param archiveProof shows which archive it can read; empty if it has none or cannot read it
-   * @param stopped whether it has stopped replicating until its next restart
-   * @param archiveId the ID of the archive that it last read; 0 if it has read none
+   * @param leaders the leader of each Raft group, as far as the node knows
+   * @param contacts the number of peers that the node reaches on both the Raft and cluster ports
+   * @param unstable the peers to which the node's connections keep breaking
+   * @param archiveProof evidence of which archive the node can read; empty if it can read none
+   * @param stopped whether the node has stopped replicating until its next restart
+   * @param archiveId the ID of the archive that the node last read; 0 if it has read none
    */
   public record Activity(
       Map<Integer, KnownLeader> leaders,
@@ -87,12 +88,11 @@ public record NodeStatus(
     return withoutMap(disk);
   }
 
-  /** This status without its map, and with another measurement of the disk. */
   public NodeStatus withoutMap(Optional<DiskStatus> measured) {
     return with(measured, Optional.empty(), activity);
   }
 
-  /** The nodes that this status mentions, with duplicates. */
+  /** The addresses of all nodes that appear in this status, with duplicates. */
   public Stream<Endpoint> nodes() {
     return Stream.of(
             parts.stream().flatMap(part -> part.members().stream()).map(RaftMember::node),
@@ -101,7 +101,6 @@ public record NodeStatus(
         .flatMap(nodes -> nodes);
   }
 
-  /** The statuses of the replicas of one group. */
   public static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, UUID group) {
     return answers.values().stream()
         .flatMap(answer -> answer.parts().stream())

@@ -42,7 +42,7 @@ public final class Placement {
   /** The maximum number of groups that are rebalanced at a time. Repairs are not limited. */
   static final int MOVES_MAX = 16;
 
-  /** A move is canceled if its target has been silent for this long. */
+  /** The move of a replica is canceled if the target node has been down for this long. */
   static final Duration CANCEL_AFTER = Duration.ofSeconds(30);
 
   static final Comparator<Endpoint> BY_NAME =
@@ -65,10 +65,10 @@ public final class Placement {
   private final Map<Endpoint, Assignment.Node> nodes = new HashMap<>();
   private final List<Boolean> led; // by group: whether it has a leader
   private final long[] bytes; // by group
-  private final List<List<Endpoint>> members; // by group; estimated if it has no leader
+  private final List<List<Endpoint>> members; // by group; a guess if the group has no leader
   private final List<List<Endpoint>> replicas = new ArrayList<>(); // by group
   private final Map<Endpoint, Integer> counts = new HashMap<>(); // data replicas per node
-  private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // only targets of moves
+  private final Map<Endpoint, Long> incomingBytes = new HashMap<>(); // by target node of a move
   private final Set<String> zones = new HashSet<>();
   private final List<Endpoint> withoutArchive;
   private final List<String> warnings = new ArrayList<>();
@@ -98,7 +98,7 @@ public final class Placement {
   /**
    * Plans the next step.
    *
-   * @param survey the statuses of all nodes, including this one
+   * @param survey the latest statuses of all nodes, including this one
    * @param silences how long each down node has been down (not responding or not replicating)
    * @param replaceAfter the downtime after which a node's replicas are rebuilt; 0 = never
    * @param isCalm whether the cluster has been stable for long enough to split and rebalance
@@ -159,7 +159,7 @@ public final class Placement {
                   new Assignment.Node(
                       status.self(), status.zone(), keepsState ? known.state() : NodeState.ACTIVE));
             });
-    // Also register the members that have not responded since the bootstrap.
+    // Also register initial members that have never responded since the cluster was bootstrapped.
     survey
         .groups()
         .filter(group -> isLed(group) && map.assignment().of(group).isEmpty())
@@ -226,8 +226,8 @@ public final class Placement {
   }
 
   /**
-   * Whether a node's removal is complete. Its disk is then banned permanently, so every group must
-   * first confirm that it no longer needs the disk.
+   * Whether a node's removal is complete. A removed node can never rejoin with the same disk, so
+   * every group must first confirm that it no longer needs the node.
    */
   private boolean hasLeft(Assignment.Node node) {
     return node.state() == NodeState.LEAVING
@@ -288,7 +288,7 @@ public final class Placement {
     if (assigned.size() < REPLICATION_FACTOR && weight(group) > 0) {
       block(
           group,
-          "Raft group %d needs another replica, and no further node can take it. Add a node"
+          "Raft group %d needs another replica, and no other node can store it. Add a node"
               .formatted(group));
     }
     checkSurplus(group);
@@ -299,10 +299,7 @@ public final class Placement {
     obstacles.putIfAbsent(group, warning);
   }
 
-  /**
-   * Warns if a member cannot be removed yet, because an assigned node is down or has a failing
-   * disk.
-   */
+  /** Warns if a replica cannot leave a node yet, because another node of its group is unhealthy. */
   private void checkSurplus(int group) {
     List<Endpoint> assigned = replicas.get(group);
     List<Endpoint> leaving =
@@ -324,21 +321,22 @@ public final class Placement {
   }
 
   /**
-   * Warns about nodes that have not read the cluster's archive. A node without contacts is skipped,
-   * because it is still starting and may not have tried yet.
+   * Warns about nodes that have not read the cluster's archive. A node that reaches no other node
+   * is skipped, because it is still starting and may not have tried yet.
    */
   private void checkArchives() {
     for (Endpoint node : withoutArchive) {
       if (survey.statuses().get(node).activity().contacts() > 0) {
         warnings.add(
-            ("Node %s has not read the --archive that the other nodes use, so it leads no Raft group"
-                    + " that another node can lead. Give all nodes the same --archive")
+            ("Node %s has not read the --archive that the other nodes use,"
+                    + " so it leads a Raft group only if no other node can."
+                    + " Give all nodes the same --archive")
                 .formatted(node));
       }
     }
   }
 
-  /** Warns about a full disk that neither a move nor a split will relieve. */
+  /** Warns about a full disk if neither moving a replica nor splitting a group will free space. */
   private void checkDisk(Endpoint node) {
     if (!isUsable(node) || !isFull(node) || count(node) == 0 || isShrinking(node)) {
       return;
@@ -364,19 +362,16 @@ public final class Placement {
     add(group, target.orElse(node));
     Collections.rotate(replicas.get(group).subList(position, replicas.get(group).size()), 1);
     if (target.isEmpty()) {
+      String withArchive = withoutArchive.isEmpty() ? "" : "with the cluster's --archive ";
+      String which = target(group).isPresent() ? "in a suitable zone " : withArchive;
       block(
           group,
-          "The replica of Raft group %d on %s cannot be rebuilt: no other node %shas room for it. Add a node"
-              .formatted(
-                  group,
-                  node,
-                  target(group).isPresent()
-                      ? "in a suitable zone "
-                      : withoutArchive.isEmpty() ? "" : "with the cluster's --archive "));
+          ("The replica of Raft group %d on %s cannot be rebuilt:"
+                  + " no other node %shas room for it. Add a node")
+              .formatted(group, node, which));
     }
   }
 
-  /** The best node for another replica of a group. */
   private Optional<Endpoint> target(int group) {
     return nodes.keySet().stream().filter(node -> accepts(node, group)).min(byPreference(group));
   }
@@ -405,8 +400,8 @@ public final class Placement {
   }
 
   /**
-   * Whether this node would be the group's second replica without archive access. After any single
-   * failure, a group must still have a replica that can read evicted messages.
+   * Whether a replica on this node would be the group's second that cannot read the archive. After
+   * any single failure, some replica must still be able to read archived messages.
    */
   private boolean losesArchive(int group, Endpoint node) {
     return weight(group) > 0
@@ -423,7 +418,7 @@ public final class Placement {
         .isPresent();
   }
 
-  /** Whether a node's disk rejects publishes. Its replicas still work. */
+  /** Whether a node's disk is so full that publishes are rejected. Its replicas still work. */
   private boolean isFull(Endpoint node) {
     return !isHealthy(node) && survey.disk(node).isPresent() && spareBytes(node) <= 0;
   }
@@ -442,10 +437,7 @@ public final class Placement {
         - incomingBytes.getOrDefault(node, 0L);
   }
 
-  /**
-   * The fraction of a disk that will be used or reserved after incoming moves and {@code
-   * moreBytes}.
-   */
+  /** The fraction of a disk that is used or reserved after planned moves and {@code moreBytes}. */
   private double usage(Endpoint node, long moreBytes) {
     return survey
         .disk(node)
@@ -459,8 +451,8 @@ public final class Placement {
   }
 
   /**
-   * How many fewer pairs of a group's replicas would share a zone if the replica on {@code from}
-   * moved to {@code toZone}.
+   * How much moving a replica from the node {@code from} to {@code toZone} improves zone spread:
+   * the number of the group's other replicas in the old zone, minus the number in the new zone.
    */
   private int zoneGain(int group, Endpoint from, String toZone) {
     return zoneMates(group, from) - replicasIn(toZone, group, from);
@@ -489,9 +481,10 @@ public final class Placement {
   }
 
   /**
-   * Plans rebalancing moves, and returns whether the next group should split. Splitting before
-   * moving makes the moves smaller, but adds replicas to the nodes that already have the most.
-   * Moves come first if a member of the group to split has a bad disk, which could delay the split.
+   * Plans moves that rebalance the replicas, and returns whether to split a group. Splitting before
+   * moving makes the moves smaller, but adds replicas to the nodes that already have the most. If a
+   * member of the group has an unhealthy disk, moves come first, because the split could be
+   * delayed.
    */
   private boolean rebalanceOrSplit() {
     if (maySplit(2 * REPLICATION_FACTOR)
@@ -545,10 +538,7 @@ public final class Placement {
             .thenComparingDouble(Move::usageGap);
   }
 
-  /**
-   * The most beneficial move. Nodes that are already receiving a replica are not considered as
-   * targets.
-   */
+  /** The most beneficial move of a replica to a node that is not receiving one already. */
   private Optional<Move> bestMove(List<Integer> settled) {
     List<Endpoint> idle =
         nodes.keySet().stream()
@@ -619,10 +609,7 @@ public final class Placement {
         : Optional.empty();
   }
 
-  /**
-   * The size of the metadata group. It is odd, because an even size tolerates no additional
-   * failure.
-   */
+  /** The size of the metadata group: odd, because an even size tolerates no additional failure. */
   private static int metadataVoters(int nodes) {
     return nodes < METADATA_VOTERS_MAX ? REPLICATION_FACTOR : METADATA_VOTERS_MAX;
   }
@@ -639,7 +626,7 @@ public final class Placement {
         .toList();
   }
 
-  /** The initial members of a group in a new cluster, given its {@link #ring}. */
+  /** The initial members of a group in a new cluster: consecutive nodes of the {@link #ring}. */
   static List<RaftMember> founders(int group, List<RaftMember> ring) {
     int size = group == KeySpace.METADATA ? metadataVoters(ring.size()) : REPLICATION_FACTOR;
     return IntStream.range(group, group + Math.min(size, ring.size()))

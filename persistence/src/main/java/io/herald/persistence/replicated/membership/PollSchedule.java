@@ -25,7 +25,6 @@ public final class PollSchedule {
 
   private final Map<Endpoint, Long> askedNanos = new LinkedHashMap<>(); // oldest first
 
-  /** Records that a node was polled, whether routinely or on demand. */
   public void onAsked(Endpoint node, long nanos) {
     askedNanos.remove(node);
     askedNanos.put(node, nanos);
@@ -34,7 +33,8 @@ public final class PollSchedule {
   /**
    * The nodes to poll now. A node that has never been polled is always due.
    *
-   * @param neighbors the nodes that share a group with this node; all nodes if it is the controller
+   * @param neighbors the nodes that share a Raft group with this node. On the controller, these are
+   *     all other nodes
    */
   public List<Endpoint> due(Set<Endpoint> others, Set<Endpoint> neighbors, long nanos) {
     askedNanos.keySet().retainAll(others);

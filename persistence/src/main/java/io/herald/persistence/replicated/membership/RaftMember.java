@@ -25,7 +25,6 @@ public record RaftMember(String disk, Endpoint node) {
     return new RaftMember(text.substring(0, at), Endpoint.parse(text.substring(at + 1)));
   }
 
-  /** The Raft port is the node's cluster port plus one. */
   public static Endpoint raftAddress(Endpoint node) {
     return node.withPort(node.port() + 1);
   }

@@ -14,32 +14,29 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The rules for {@code herald cluster recover}. Each group without a quorum is replaced by a new
- * one, whose only member has the best surviving replica. The lost disks are removed, because they
- * would otherwise continue the old groups.
+ * The rules for {@code herald cluster recover}. Each Raft group without a quorum is replaced by a
+ * new group, whose only member is the node with the best surviving replica. The lost nodes' disks
+ * are removed from the cluster map, so that they cannot revive the old groups if they return.
  *
- * @param map the result, which takes effect as the nodes merge it
+ * @param map the new cluster map, which takes effect on each node when that node merges it
  */
 public record Recovery(ClusterMap map, List<Restart> restarts) {
-  /**
-   * Where a group restarts, and from what.
-   *
-   * @param survivors the replicas that store anything, best first
-   */
+  /** The node on which a recovered group restarts, and the surviving replicas, best first. */
   public record Restart(
       int group, RaftMember founder, Source source, List<RecoveryReport.Replica> survivors) {}
 
   private record Candidate(
-      RaftMember member, Source source, long bytes, int heldBy, Content content, int replicas) {
+      RaftMember member, Source source, long bytes, int storedIn, Content content, int replicas) {
     /**
-     * Orders candidates from worst to best. Complete replicas are compared by their Raft logs.
-     * Incomplete ones may lack data that their logs list, so they are compared by stored bytes. A
-     * replica of an ancestor group is older than any replica of the group itself.
+     * Orders the surviving replicas from worst to best. Complete replicas are compared by their
+     * Raft logs. An incomplete replica may lack data that its Raft log lists, so incomplete
+     * replicas are compared by stored bytes. A replica that has missed a split of its group ranks
+     * below one that has applied the split.
      */
     static final Comparator<Candidate> BEST_LAST =
         Comparator.comparing(Candidate::source, Comparator.reverseOrder())
             .thenComparingLong(each -> each.source() == Source.COMPLETE ? 0 : each.bytes())
-            .thenComparingInt(Candidate::heldBy)
+            .thenComparingInt(Candidate::storedIn)
             .thenComparing(Candidate::content, Content.BY_RECENCY)
             .thenComparingInt(each -> -each.replicas())
             .thenComparing(each -> each.member().node(), Placement.BY_NAME);
@@ -115,7 +112,8 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
         "not a member: %s. herald cluster status lists the nodes");
     reject(
         lost.stream().filter(responding::contains),
-        "named as lost, but responding: %s. Leave such a node out of --lost, even if its disk is new, or stop it first");
+        "listed in --lost, but still responding: %s."
+            + " Leave such a node out of --lost, even if its disk is new, or stop it first");
     reject(
         disks.stream()
             .filter(disk -> !removed.contains(disk))
@@ -135,9 +133,9 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
   }
 
   private static Candidate candidate(Survey survey, NodeStatus node, int group, long bytes) {
-    int heldBy = Claim.covering(node.claims(), survey.map().keys(), group).orElse(group);
+    int storedIn = Claim.covering(node.claims(), survey.map().keys(), group).orElse(group);
     Content content =
-        survey.parts(heldBy).stream()
+        survey.parts(storedIn).stream()
             .filter(part -> part.self().equals(node.self()))
             .map(GroupStatus::content)
             .findFirst()
@@ -145,11 +143,11 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
     Source source = Source.NONE;
     if (content.complete()
         && content.lastIndex() >= 0
-        && survey.members(heldBy).orElse(List.of()).contains(node.self())) {
+        && survey.members(storedIn).orElse(List.of()).contains(node.self())) {
       source = Source.COMPLETE;
     } else if (bytes > 0) {
       source = Source.INCOMPLETE;
     }
-    return new Candidate(node.self(), source, bytes, heldBy, content, node.claims().size());
+    return new Candidate(node.self(), source, bytes, storedIn, content, node.claims().size());
   }
 }

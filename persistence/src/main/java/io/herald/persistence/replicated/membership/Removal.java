@@ -8,15 +8,15 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * The rules for {@code herald cluster remove}, for a node that is running or dead. A removal names
- * a disk, so it never affects a new node at the same address. {@link Placement} moves the replicas.
- * All methods reject a request by throwing an IllegalStateException with a message for the
- * operator.
+ * The rules for {@code herald cluster remove}, which removes a running or dead node. A removal
+ * identifies the node by its disk ID, so it never affects a new node at the same address. {@link
+ * Placement} moves the replicas. All methods reject a request by throwing an IllegalStateException
+ * with a message for the operator.
  */
 public final class Removal {
   private Removal() {}
 
-  /** The disk that is registered at an address, or else one that has been removed from it. */
+  /** The member at an address. If there is none, returns a removed member that had this address. */
   public static RaftMember diskAt(ClusterMap map, Endpoint address) {
     return map.node(address)
         .map(Assignment.Node::member)
@@ -27,15 +27,15 @@ public final class Removal {
                     address + " is not a member; herald cluster status lists the nodes that are"));
   }
 
-  /** Returns the map with the disk marked as leaving. The survey must be of all nodes. */
+  /** Marks a node as leaving in the cluster map. {@code survey} must have all nodes' statuses. */
   public static ClusterMap start(Survey survey, RaftMember disk) {
     ClusterMap map = survey.map();
     if (state(map, disk).orElse(NodeState.LEAVING) == NodeState.LEAVING) {
       return map;
     }
-    int[] held =
+    int[] affected =
         survey.groups().filter(group -> survey.involved(group).contains(disk.node())).toArray();
-    for (int group : held) {
+    for (int group : affected) {
       if (!survey.hasQuorum(group)) {
         throw new IllegalStateException(
             "the replicas of %s cannot be rebuilt. %s"
@@ -43,7 +43,7 @@ public final class Removal {
       }
     }
     ClusterMap next = with(map, disk, NodeState.LEAVING);
-    if (held.length > 0 || survey.isUp(disk.node())) {
+    if (affected.length > 0 || survey.isUp(disk.node())) {
       checkRoom(survey, next, disk.node());
     }
     return next;
@@ -62,13 +62,14 @@ public final class Removal {
               .formatted(address, staying));
     } else if (staying * Placement.REPLICAS_MAX < replicas) {
       throw new IllegalStateException(
-          ("the cluster has %d replicas and a node can hold %d, so the %d nodes without %s are"
-                  + " too few. To shrink further, restore a backup to a new cluster")
+          ("the cluster has %d replicas and a node can store at most %d,"
+                  + " so the %d nodes without %s are too few."
+                  + " To shrink further, restore a backup to a new cluster")
               .formatted(replicas, Placement.REPLICAS_MAX, staying, address));
     }
   }
 
-  /** Returns the map with the disk's removal canceled. Moves that have already begun continue. */
+  /** Cancels a node's removal in the cluster map. Replica moves in progress are not canceled. */
   public static ClusterMap cancel(ClusterMap map, RaftMember disk) {
     NodeState state =
         state(map, disk)
@@ -80,12 +81,7 @@ public final class Removal {
     return state == NodeState.LEAVING ? with(map, disk, NodeState.ACTIVE) : map;
   }
 
-  /**
-   * Reports the progress of a removal, which is complete only when every group has released the
-   * disk.
-   *
-   * @param plan the placement plan for this survey
-   */
+  /** Reports the progress of a node's removal, which is complete once no group needs the node. */
   public static ClusterLayout.Removal progress(
       Survey survey, RaftMember disk, Placement.Plan plan) {
     ClusterMap map = survey.map();
@@ -104,8 +100,8 @@ public final class Removal {
                     !survey.hasReleased(group, disk)
                         || (state.isPresent() && hasAddress(survey, group, disk.node())))
             .toArray();
-    // Report no placement obstacles while any replica is being copied, because that move
-    // may free the space that a blocked group needs.
+    // While any replica is being copied, do not report that a group cannot be moved.
+    // The move in progress may free the disk space that the group needs.
     boolean isCopying = survey.groups().anyMatch(survey::isCopying);
     List<String> obstacles =
         IntStream.of(needing)
@@ -113,7 +109,8 @@ public final class Removal {
                 group ->
                     survey.leader(group).isEmpty()
                         ? survey.problem(group).or(() -> electing(group))
-                        : Optional.ofNullable(isCopying ? null : plan.obstacles().get(group)))
+                        : Optional.ofNullable(plan.obstacles().get(group))
+                            .filter(any -> !isCopying))
             .flatMap(Optional::stream)
             .toList();
     return new ClusterLayout.Removal(
@@ -121,12 +118,12 @@ public final class Removal {
   }
 
   private static Optional<String> electing(int group) {
-    return Optional.of("Raft group %d has no leader that responds".formatted(group));
+    return Optional.of("Raft group %d has no responding leader".formatted(group));
   }
 
   /**
-   * Whether a group has a member or an assignment at this address. This compares addresses, not
-   * disks, because the group may still list an earlier disk of the node that is being removed.
+   * Whether the node at this address is a member of a group, or is assigned to it. This ignores
+   * disk IDs, because the group may still list the node under the ID of an earlier disk.
    */
   private static boolean hasAddress(Survey survey, int group, Endpoint address) {
     return survey.presumedNodes(group).contains(address)

@@ -18,8 +18,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The state of the groups, according to a map and the statuses of the nodes that respond.
- * Immutable.
+ * The state of the Raft groups, according to the cluster map and the nodes' statuses. Immutable.
  */
 public final class Survey {
   private static final Comparator<GroupStatus> BY_LOG =
@@ -29,7 +28,7 @@ public final class Survey {
   private final Map<Endpoint, NodeStatus> statuses;
   private final Map<UUID, List<GroupStatus>> parts;
 
-  /** Takes only statuses that {@link DiskIdentity#trusts} accepts. Other nodes count as silent. */
+  /** Pass only statuses of this cluster's current nodes. A node without a status counts as down. */
   public Survey(ClusterMap map, Map<Endpoint, NodeStatus> statuses) {
     this.map = map;
     this.statuses = statuses;
@@ -43,7 +42,6 @@ public final class Survey {
     return map;
   }
 
-  /** The statuses of the responding nodes. */
   public Map<Endpoint, NodeStatus> statuses() {
     return statuses;
   }
@@ -71,22 +69,17 @@ public final class Survey {
     return newest(group).map(GroupStatus::members);
   }
 
-  /**
-   * The {@link #members} if known, or else an estimate. Never base an irreversible step on this.
-   */
+  /** A group's members if known, or else an estimate. Never base an irreversible step on this. */
   List<RaftMember> presumedMembers(int group) {
     return members(group).orElseGet(() -> expectedMembers(group));
   }
 
-  /**
-   * Whether a group's leader confirms that the group no longer depends on a disk. False while that
-   * is unknown.
-   */
+  /** Whether a group's leader confirms that the group no longer depends on the given member. */
   boolean hasReleased(int group, RaftMember disk) {
     return leader(group).filter(part -> part.hasReleased(disk)).isPresent();
   }
 
-  /** Whether all groups have {@linkplain #hasReleased released} a disk. */
+  /** Whether the leaders of all groups confirm that they no longer depend on the given member. */
   boolean isReleased(RaftMember disk) {
     return groups().allMatch(group -> hasReleased(group, disk));
   }
@@ -107,7 +100,6 @@ public final class Survey {
     return isStarting || assigned.isEmpty() ? founders : assigned;
   }
 
-  /** The addresses of {@link #presumedMembers}. */
   List<Endpoint> presumedNodes(int group) {
     return addresses(presumedMembers(group).stream());
   }
@@ -129,8 +121,7 @@ public final class Survey {
   }
 
   /**
-   * Whether a group's size ({@link #bytes}) is reliable: either all its replicas or at least one
-   * complete replica have measured their size.
+   * Whether a group's size is known: all its replicas, or one complete replica, have measured it.
    */
   boolean isMeasured(int group) {
     List<GroupStatus.Content> all = parts(group).stream().map(GroupStatus::content).toList();
@@ -139,9 +130,8 @@ public final class Survey {
   }
 
   /**
-   * The running nodes that have not read the cluster's archive, meaning the archive that most
-   * replicas have read. These nodes could not deliver evicted messages, so they lead a group only
-   * if no other replica can.
+   * The running nodes that have not read from the archive that most replicas use. These nodes may
+   * be unable to deliver archived messages, so they lead a group only if no other node can.
    */
   public static List<Endpoint> withoutArchive(Map<Endpoint, NodeStatus.Activity> nodes) {
     Map<Integer, Long> readers =
@@ -178,7 +168,7 @@ public final class Survey {
                         part -> !leader.hasMember(part.self()) && map.wants(group, part.self())));
   }
 
-  /** Whether a node responds and replicates. */
+  /** Whether a node responds and has not stopped replicating. */
   boolean isUp(Endpoint node) {
     return statuses.containsKey(node) && !statuses.get(node).activity().stopped();
   }
@@ -188,7 +178,7 @@ public final class Survey {
         .filter(claim -> claim.id().equals(map.group(group).id()));
   }
 
-  /** Whether a member can vote, or can once it has performed a split or a recovery. */
+  /** Whether a member can vote in the group now, or once it has applied a split or a recovery. */
   private boolean canVote(RaftMember member, int group) {
     NodeStatus node = statuses.get(member.node());
     if (!isUp(member.node()) || !node.self().equals(member) || node.quarantined().contains(group)) {
@@ -207,7 +197,7 @@ public final class Survey {
     List<GroupStatus> all = parts(part.number());
     if (leader(part.number()).isPresent()) {
       return true;
-    } else if (part.content().lastIndex() < 0) { // an empty replica knows at most the founders
+    } else if (part.content().lastIndex() < 0) { // an empty replica knows only the first members
       GroupStatus longest = Collections.max(all, BY_LOG);
       return all.stream()
           .anyMatch(
@@ -262,7 +252,7 @@ public final class Survey {
     }
     List<Endpoint> down =
         map.nodes().stream().map(Assignment.Node::address).filter(node -> !isUp(node)).toList();
-    if (members(group).isEmpty() && !down.isEmpty()) { // its replicas may have been moving
+    if (members(group).isEmpty() && !down.isEmpty()) { // any down node may have received a replica
       return Optional.of(
           "Raft group %d has no quorum: no replica is online, and its data may be on any node that is down. %s"
               .formatted(group, advice(down)));
@@ -296,11 +286,7 @@ public final class Survey {
             .formatted(Admission.names(down, " or "), command);
   }
 
-  /**
-   * The nodes and groups of the cluster that a node is waiting to join, for the operator.
-   *
-   * @param answers the statuses of the nodes that it has polled
-   */
+  /** Describes the cluster that this node is waiting to join, from the statuses of its nodes. */
   public static ClusterLayout layoutAmong(Map<Endpoint, NodeStatus> answers) {
     return answers.values().stream()
         .filter(answer -> answer.cluster().isPresent() && answer.map().isPresent())
@@ -325,7 +311,6 @@ public final class Survey {
         List.of());
   }
 
-  /** A group's replicas, for the operator. */
   public ClusterLayout.Group layout(
       int group, Optional<Endpoint> leader, Optional<String> problem) {
     List<ClusterLayout.Replica> replicas =
@@ -368,7 +353,6 @@ public final class Survey {
         copied);
   }
 
-  /** A registered node, for the operator. */
   public ClusterLayout.Node layout(Assignment.Node node, Duration silence) {
     Optional<DiskStatus> disk = disk(node.address());
     return new ClusterLayout.Node(

@@ -2,7 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
+import io.herald.persistence.replicated.raft.RemoteReplica.Lengths;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles.DamagedException;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -40,9 +40,7 @@ public record AppliedState(long term, long index, Map<String, Long> lengths, lon
   }
 
   /**
-   * Reads the state in a group's directory, or returns the initial state if none has been written.
-   *
-   * @throws DamagedException if the file is corrupt
+   * Reads a group's state, if it has one. Throws {@link DamagedException} if the file is corrupt.
    */
   public static AppliedState read(Path group) throws IOException {
     Path file = file(group);
@@ -85,9 +83,8 @@ public record AppliedState(long term, long index, Map<String, Long> lengths, lon
   }
 
   /**
-   * The state at the start of a catch-up.
-   *
-   * @param obsolete logs that are about to be deleted and must not count as lost after a crash
+   * The state at the start of a catch-up. It omits the {@code obsolete} logs, which are about to be
+   * deleted and must not count as lost after a crash.
    */
   AppliedState catchingUp(long toIndex, Collection<String> obsolete) {
     Map<String, Long> kept = new HashMap<>(lengths);

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.journal.CopyTarget;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -11,7 +12,6 @@ import io.herald.persistence.journal.StoreCopy.Position;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,30 +21,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * Fetches the data that this node's logs are missing from another replica. Logs are append-only, so
- * each resumes from its own end. A log is replaced only if it is damaged or was purged and
- * rewritten.
+ * Brings this node's logs up to date by fetching data from another replica. Logs are append-only,
+ * so fetching resumes at the end of each local log. A log is replaced only if it is damaged or was
+ * purged and rewritten.
  *
  * <p>Only committed data is fetched, so a catch-up can safely be interrupted at any time: the
  * replica converges through another catch-up or by replaying the Raft log from its previous
  * position.
  */
 final class CatchUp {
-  /** The number of log positions per request. */
   private static final int LOGS_PER_REQUEST = 256;
-
-  /**
-   * The longest wait for compression before each page. It is shorter than the time after which the
-   * other replica considers a catch-up abandoned.
-   */
-  private static final Duration PAUSE_MAX = Duration.ofSeconds(5);
 
   private final EmbeddedStore store;
   private final DiskSpace disk;
   private final Source source;
   private volatile long bytes;
   private volatile long originalBytes;
-  private String withoutFiles = ""; // a log to fetch as events, because its file was unusable
+  private String withoutFiles = ""; // the ID of a log to fetch as events, not as compressed files
 
   /** The other replica. */
   interface Source {
@@ -80,7 +73,7 @@ final class CatchUp {
   /**
    * Brings logs up to date. No other changes may be applied to them meanwhile.
    *
-   * @throws IOException if either replica fails, which may also cause an unchecked exception
+   * @throws IOException if either replica fails; some failures throw unchecked exceptions instead
    */
   void fetch(List<String> unsorted) throws IOException {
     // Sort so that manifests are fetched before segments: the compressor needs a manifest to
@@ -113,7 +106,7 @@ final class CatchUp {
     while (!wanted.isEmpty()) {
       // Wait for the compressor. Events arrive uncompressed, and could otherwise fill a disk
       // that has enough space for the compressed data.
-      store.compression().awaitBacklog(disk.freeBytes(), PAUSE_MAX);
+      store.compression().awaitBacklog(disk.freeBytes(), Timeouts.CATCH_UP_PAUSE);
       Page page = read(wanted);
       apply(page.changes());
       wanted.subList(0, page.progress().completed()).clear();
@@ -148,8 +141,8 @@ final class CatchUp {
   }
 
   /**
-   * Fetches the whole log file that a page offers in place of individual events, if any. Returns
-   * the log position after the file; empty if no file was added.
+   * If the other replica offers a whole compressed file instead of individual events, fetches it.
+   * Returns the log position after the file; empty if no file was added.
    */
   private Optional<Position> fetchFile(Page page, Supplier<CopyTarget> target) throws IOException {
     if (page.progress().file().isEmpty()) {
@@ -213,9 +206,7 @@ final class CatchUp {
     }
   }
 
-  /**
-   * Calls the other replica and wraps any IOException, so that it is not blamed on the local disk.
-   */
+  /** Calls the other replica, and wraps any IOException so it is not blamed on the local disk. */
   private static <T> T unchecked(EmbeddedStore.Blocking<T> call) {
     try {
       return call.run();

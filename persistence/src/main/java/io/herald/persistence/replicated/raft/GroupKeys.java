@@ -3,7 +3,6 @@ package io.herald.persistence.replicated.raft;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
-import io.herald.persistence.replicated.membership.Claim;
 import io.herald.persistence.replicated.membership.KeySpace;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -11,13 +10,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
- * Selects the persistence IDs that belong to this node's replica of a group. That set shrinks with
- * each split ({@link Claim}). Thread-safe.
+ * Tests whether a persistence ID belongs to this node's replica of a Raft group. Each split of the
+ * group moves some of its IDs to a new group. Thread-safe.
  */
 public record GroupKeys(StoredIdentity identity, int group) implements Predicate<String> {
-  /**
-   * Thrown if a group has split, so that a result would silently lack some of the expected keys.
-   */
+  /** Thrown if a group has split, so that some of its topics and partitions have left it. */
   public static final class SplitException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -31,7 +28,7 @@ public record GroupKeys(StoredIdentity identity, int group) implements Predicate
     return identity.current().owns(group, id);
   }
 
-  /** See {@link Claim#groups}. */
+  /** The number of groups in the cluster as of the last split that this replica has applied. */
   public int groups() {
     return identity.current().keysFor(group).groups();
   }
@@ -40,14 +37,14 @@ public record GroupKeys(StoredIdentity identity, int group) implements Predicate
     return KeySpace.hasMessages(group);
   }
 
-  /** Fails unless the replica still has all keys that it had when there were this many groups. */
+  /** Fails if this replica has applied a split that raised the group count above {@code groups}. */
   public void checkHasKeysOf(int groups) throws SplitException {
     if (identity.current().keysFor(group).hasSplitSince(group, groups)) {
       throw new SplitException();
     }
   }
 
-  /** Applies a store change, unless its key has passed to another group. */
+  /** Applies a change to the store, unless a split has moved its log to another group. */
   public CompletableFuture<?> apply(EmbeddedStore store, ByteBuffer change) {
     try {
       if (!test(StoreChange.persistenceId(change))) {

@@ -57,16 +57,12 @@ public final class LocalReplica {
   private static final Logger LOG = LoggerFactory.getLogger(LocalReplica.class);
 
   /**
-   * The interval between this replica's requests to be added to the group. They are repeated
-   * without waiting for a response, because the leader adds one node at a time and responds only
-   * after it has transferred its entire store.
+   * The interval between this replica's requests to join the group. The replica does not wait for a
+   * response, because the leader adds one node at a time and responds only once the data is copied.
    */
   private static final long ASK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /**
-   * How long updates may fail before a warning. Brief failures are normal during elections and
-   * membership changes.
-   */
+  /** How long {@code update} may keep failing before a warning. Elections cause brief failures. */
   private static final long WARN_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   private final int number;
@@ -82,7 +78,7 @@ public final class LocalReplica {
   private volatile RaftServer server; // null until Raft has started
   private volatile Optional<ReplicaStateMachine> machine = Optional.empty();
   private volatile Optional<GroupStatus> seenLeader =
-      Optional.empty(); // used while this replica is not a member
+      Optional.empty(); // used only while this replica is not a member
   private volatile Admission.Step step =
       Admission.Step.WAIT; // the last step chosen while there was a leader
   private volatile boolean hasWithdrawn;
@@ -94,7 +90,7 @@ public final class LocalReplica {
    * Creates an instance that is inactive until {@link #start}.
    *
    * @param directory contains the Raft logs of all groups
-   * @param entriesAtStart what that directory contained after the startup check
+   * @param entriesAtStart the files in that directory after the startup check
    */
   public LocalReplica(
       ReplicaGroup group, EmbeddedStore store, Path directory, List<Path> entriesAtStart) {
@@ -130,23 +126,19 @@ public final class LocalReplica {
     return machine;
   }
 
-  /** See {@link ReplicaStateMachine#part}. */
   public LocalBackupPart backupPart(Collection<String> topics, int groups) throws IOException {
     return machine
         .orElseThrow(() -> new IOException("this node has no replica of Raft group " + number))
         .part(topics, groups);
   }
 
-  /** Sets the state machine; null if the group no longer runs on this node. */
+  /** Sets the state machine. Pass null when the group stops running on this node. */
   public synchronized void machine(ReplicaStateMachine created) {
     formerBytes = appliedBytes();
     machine = Optional.ofNullable(created);
   }
 
-  /**
-   * The total size of the entries that this process has applied, including entries of replicas that
-   * have since been deleted.
-   */
+  /** The total size of the Raft entries that this process has applied for this group. */
   public synchronized long appliedBytes() {
     return formerBytes + machine.map(ReplicaStateMachine::appliedBytes).orElse(0L);
   }
@@ -178,7 +170,9 @@ public final class LocalReplica {
       RaftServer.Division own = division();
       RaftConfiguration members = own.getRaftConf();
       long committed =
-          own.getRaftLog().getLastCommittedIndex(); // read before the followers' indexes
+          own.getRaftLog()
+              .getLastCommittedIndex(); // must be read before the followers' commit and match
+      // indexes
       return Optional.of(
           new GroupStatus(
               number,
@@ -196,7 +190,7 @@ public final class LocalReplica {
                   .filter(any -> withProgress)
                   .map(running -> running.content(own.getRaftLog()))
                   .orElse(GroupStatus.Content.UNKNOWN)));
-    } catch (IOException | IllegalStateException notJoined) { // or Raft has not read its log yet
+    } catch (IOException | IllegalStateException notJoined) { // not joined, or still loading
       return Optional.empty();
     }
   }
@@ -250,10 +244,7 @@ public final class LocalReplica {
     return isMember() && machine.filter(own -> !own.isCopying()).isPresent();
   }
 
-  /**
-   * This replica's status if it is a member. Omits the members' progress, which is too costly to
-   * poll.
-   */
+  /** This replica's status if it is a member, without the costly progress of the other members. */
   private Optional<GroupStatus> asMember() {
     return part(false).filter(own -> own.hasMember(self));
   }
@@ -282,7 +273,8 @@ public final class LocalReplica {
   }
 
   /**
-   * Whether the group has a leader and more than one member, or this node has stopped replicating.
+   * Whether startup can stop waiting for this group. That is the case once the group has a leader
+   * and more than one member, or once this node has stopped replicating.
    */
   public boolean hasPlace() {
     return hasWithdrawn || (!isQuarantined && members().size() > 1 && leader().isPresent());
@@ -298,9 +290,7 @@ public final class LocalReplica {
         || (nodes.size() >= Placement.REPLICATION_FACTOR && !nodes.contains(self.node()));
   }
 
-  /**
-   * Records that this node has stopped replicating, and from now on only tracks the group's leader.
-   */
+  /** Records that this node has stopped replicating; it now only tracks the group's leader. */
   public void withdraw() {
     hasWithdrawn = true;
     step = Admission.Step.PASS;
@@ -319,7 +309,6 @@ public final class LocalReplica {
     return members().stream().map(RaftMember::node).toList();
   }
 
-  /** All members except this one. */
   public List<RaftMember> others() {
     return members().stream().filter(each -> !each.equals(self)).toList();
   }
@@ -331,7 +320,6 @@ public final class LocalReplica {
         .orElseThrow();
   }
 
-  /** The group's leader; empty if there is currently none. */
   public Optional<RaftMember> leader() {
     String known = group.leader();
     return isMember()
@@ -385,17 +373,12 @@ public final class LocalReplica {
     }
   }
 
-  /**
-   * Records a successful update of this replica. Call this on the thread that calls {@link
-   * #update}.
-   */
+  /** Records a successful {@link #update}. Call this on the same thread as that method. */
   public void onUpdated() {
     updatedNanos = System.nanoTime();
   }
 
-  /**
-   * Logs a failed update of this replica, with a warning once a minute while updates keep failing.
-   */
+  /** Logs a failed update, with a warning once a minute while updates keep failing. */
   public void onUpdateFailed(Exception failure) {
     LOG.debug("Cannot update this node's replica of Raft group {} yet", number, failure);
     if (System.nanoTime() - updatedNanos >= WARN_NANOS) {
@@ -407,7 +390,7 @@ public final class LocalReplica {
     }
   }
 
-  /** Records the statuses of the other replicas. Does not block. */
+  /** Finds the leader among the statuses of the other replicas. Does not block. */
   public void observe(Collection<GroupStatus> others) {
     seenLeader = Admission.leader(others);
   }
@@ -418,15 +401,15 @@ public final class LocalReplica {
 
   private Admission.Step nextStep(Collection<GroupStatus> others) {
     observe(others);
-    // Read the full status only for a non-member, whose next step depends on its log.
+    // A member's next step does not depend on its log, so skip the costly full status.
     Optional<GroupStatus> own =
         part(false).map(brief -> brief.hasMember(self) ? brief : part().orElse(brief));
     return Admission.next(self, own, others, identity.map().wants(number, self));
   }
 
   /**
-   * Whether a step creates or deletes the local replica. The first PASS step counts as a deletion,
-   * because it removes any data that a split or a recovery has left behind.
+   * Whether a step creates or deletes the local replica. A change to PASS counts as a deletion,
+   * because it removes any data that a group split or a recovery has left on this node.
    */
   private boolean changesReplica(Admission.Step next) {
     return switch (next) {
@@ -442,9 +425,7 @@ public final class LocalReplica {
     isQuarantined = false;
   }
 
-  /**
-   * Bootstraps the group if this node is an initial member that has not done so yet. Thread-safe.
-   */
+  /** Bootstraps the group if this node is an initial member and has not done so. Thread-safe. */
   public void found() throws IOException {
     synchronized (founding) {
       DiskIdentity now = identity.current();
@@ -463,7 +444,7 @@ public final class LocalReplica {
   }
 
   /**
-   * Stops the replica of a superseded group, retaining its files, and tracks the new group instead.
+   * Switches to the group that a recovery has created. Stops the old replica but keeps its files.
    */
   public void succeed() throws IOException {
     synchronized (founding) {
@@ -482,12 +463,12 @@ public final class LocalReplica {
   /**
    * Starts the group in this node's Raft server.
    *
-   * @param founders the initial members, if this replica is one of them. Otherwise it receives
-   *     entries but cannot vote until the configuration includes it
+   * @param founders the group's initial members, or an empty list to join an existing group. A
+   *     joining replica receives entries, but cannot vote until the configuration includes it
    */
   private void join(List<RaftMember> founders) throws IOException {
     if (RaftFiles.hasNoEntries(files())) {
-      RaftFiles.deleteAll(files()); // left over from a failed attempt, and still locked by Ratis
+      RaftFiles.deleteAll(files()); // a failed attempt may have left files that Ratis still locks
     }
     startGroup(founders);
   }
@@ -523,9 +504,7 @@ public final class LocalReplica {
 
   /** Deletes this node's replica after it has been removed from the group. */
   public void leave() throws IOException {
-    step =
-        Admission.Step
-            .PASS; // set first, or the replica would be reported as lagging in the meantime
+    step = Admission.Step.PASS; // set first, or the replica would be reported as lagging
     if (isJoined()) {
       LOG.info("This node is no longer a member of Raft group {}; deleting its replica", number);
       stopGroup();

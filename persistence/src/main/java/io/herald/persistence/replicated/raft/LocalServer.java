@@ -33,11 +33,7 @@ public final class LocalServer {
   private volatile RaftServer server;
   private volatile boolean hasResumed; // true once the replicas found on disk have started
 
-  /**
-   * Creates an instance that is inactive until {@link #start}.
-   *
-   * @param service handles the requests of {@link StatusExchange}
-   */
+  /** Creates a server that is inactive until {@link #start}. */
   public LocalServer(
       ReplicaSettings settings, RaftConnections connections, StatusExchange.Service service) {
     this.connections = connections;
@@ -115,11 +111,7 @@ public final class LocalServer {
     server.close();
   }
 
-  /**
-   * The Ratis configuration.
-   *
-   * @param largestBytes the largest change that this node has ever accepted
-   */
+  /** Builds the Ratis configuration for changes of up to {@code largestBytes} each. */
   private RaftProperties properties(int largestBytes) {
     var properties = new RaftProperties();
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
@@ -134,7 +126,7 @@ public final class LocalServer {
     // stand for election again soon.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(silence));
     RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(RETRY_MILLIS));
-    long first = settings.usualSilenceMillis(); // a node that is starting has no leader yet
+    long first = settings.usualSilenceMillis(); // keeps the first election timeout short
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(first / 3));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(first / 2));
     // Do not shut down after a long JVM pause.
@@ -150,8 +142,7 @@ public final class LocalServer {
         properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
-    // Ratis need not order the appends, because the transport already does. Ratis would start
-    // a thread for each append to do so.
+    // The transport already orders the appends. Ratis would start a thread per append to do so.
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
     // With log metadata, each entry would be followed by another entry with a separate fsync.
     RaftServerConfigKeys.Log.setLogMetadataEnabled(properties, false);
@@ -160,8 +151,9 @@ public final class LocalServer {
   }
 
   /**
-   * Sets the memory limits for a new replica by changing the server's properties. Ratis reads them
-   * for each replica after it has requested that replica's state machine.
+   * Sets the memory limits for a new replica by changing the server's properties. This works
+   * because Ratis first requests a replica's state machine, which calls this method, and then reads
+   * them.
    */
   private void assignShare(RaftGroupId id) {
     if (hasResumed) {
@@ -171,9 +163,7 @@ public final class LocalServer {
     }
   }
 
-  /**
-   * Lowers the Ratis defaults, which cache 200 MB of each group's log and queue 64 MB for the disk.
-   */
+  /** Lowers the Ratis defaults, which cache 200 MB per group and queue 64 MB for the disk. */
   private void limitMemory(RaftProperties properties, double share) {
     long heap = Runtime.getRuntime().maxMemory();
     long segment = RaftBudget.segmentBytes(share, heap, settings.keptLogBytes());

@@ -102,15 +102,15 @@ public final class Proposal implements Message {
     return changes;
   }
 
-  /** A change that commits a new cluster map: either a new assignment or a split of this group. */
+  /** Encodes a new cluster map, which reassigns replicas or splits this group, as a change. */
   public static ByteBuffer mapChange(ClusterMap map) {
     byte[] json = Json.write(map);
     return ByteBuffer.allocate(1 + json.length).put(MAP).put(json).flip();
   }
 
   /**
-   * Applies a Raft log entry, with the same result on every replica. This is the fence: a proposal
-   * has no effect unless Raft appended it in the term in which it was made. Otherwise another
+   * Applies a Raft log entry, with the same result on every replica. To fence former leaders, an
+   * entry has no effect unless Raft appended it in the term in which it was proposed. Another
    * leader may have written in between, even if the same node leads again.
    *
    * @param term the term of the Raft log entry
@@ -166,7 +166,7 @@ public final class Proposal implements Message {
     }
   }
 
-  /** Splits the rest of a buffer into parts, each prefixed with a 4-byte length. */
+  /** Splits the remaining bytes of a buffer into length-prefixed changes (4-byte lengths). */
   static List<ByteBuffer> split(ByteBuffer rest) {
     List<ByteBuffer> changes = new ArrayList<>();
     while (rest.hasRemaining()) {
@@ -182,10 +182,7 @@ public final class Proposal implements Message {
     return bytes;
   }
 
-  /**
-   * Compresses lazily on the first call, so that compression does not block writers at the {@link
-   * ProposalQueue}.
-   */
+  /** Compresses the entry lazily, so that threads that queue changes do not wait for that. */
   @Override
   public synchronized ByteString getContent() {
     if (content == null) {

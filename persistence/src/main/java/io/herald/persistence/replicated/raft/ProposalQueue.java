@@ -1,10 +1,10 @@
 package io.herald.persistence.replicated.raft;
 
 import akka.Done;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.raft.Proposal.Change;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,9 +28,6 @@ public final class ProposalQueue {
   /** Ratis rejects a proposal if more than 64 MiB are in flight. */
   private static final int IN_FLIGHT_BYTES_MAX = 32 << 20;
 
-  /** The timeout of a change. It is longer than the timeout of a request to a slow follower. */
-  static final Duration EXPIRY = Duration.ofSeconds(40);
-
   private final int group;
   private volatile int entryBytesMax;
   private final Queue<Change> waiting = new ArrayDeque<>();
@@ -40,9 +37,7 @@ public final class ProposalQueue {
   private long changes; // the number of the last change
   private long term; // 0 while closed
 
-  /**
-   * A pending {@code awaitWrites} call; completes once no change up to {@code number} is pending.
-   */
+  /** A pending {@code awaitWrites} call, which waits for the changes up to {@code number}. */
   private record Barrier(long number, CompletableFuture<Done> passed) {}
 
   public ProposalQueue(int group, int entryBytesMax) {
@@ -93,7 +88,7 @@ public final class ProposalQueue {
   }
 
   /**
-   * Batches as many changes as fit into an entry; null if there are none or too much is in flight.
+   * Batches queued changes into one Raft entry; null if there are none or too much is in flight.
    * The caller must submit the proposals in order, and report each result with {@link #ended}.
    */
   public synchronized Proposal next() {
@@ -155,15 +150,15 @@ public final class ProposalQueue {
   }
 
   /**
-   * Fails changes that have timed out. Ratis itself never completes a request while a follower
-   * needed for the quorum responds but accepts no entries. A timed-out proposal may still be
-   * committed, so it continues to count as in flight.
+   * Fails changes that have timed out. Ratis would wait forever if the quorum depends on a follower
+   * that is reachable but accepts no entries. A timed-out proposal may still be committed, so it
+   * continues to count as in flight.
    */
   public void expire(long nowNanos) {
     fail(
-        takeAll(change -> nowNanos - change.sinceNanos() > EXPIRY.toNanos()),
+        takeAll(change -> nowNanos - change.sinceNanos() > Timeouts.RAFT_COMMIT.toNanos()),
         "a majority of replicas did not acknowledge the write within "
-            + EXPIRY.toSeconds()
+            + Timeouts.RAFT_COMMIT.toSeconds()
             + " s: nodes are unreachable, or a disk is stalled");
   }
 

@@ -8,8 +8,7 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * The heap, disk space and catch-up bandwidth that all of a node's Raft replicas share.
- * Thread-safe.
+ * The heap, disk space and catch-up bandwidth that a node's Raft replicas share. Thread-safe.
  *
  * <p>Ratis sizes a log's memory once, when the replica starts, and small segments cost extra
  * fsyncs. A node's first four replicas, which are all that a three-node cluster has, therefore get
@@ -20,18 +19,15 @@ public final class RaftBudget {
   private static final int FULL_SHARES = 4;
   private static final double SMALL_SHARE = 0.25;
 
-  /**
-   * A Raft log segment is at most the heap size divided by this. A replica caches two segments: the
-   * open one and the previous one.
-   */
+  /** A Raft log segment is at most the heap size divided by this. A replica caches two segments. */
   private static final int SEGMENTS_PER_HEAP = 64;
 
   private static final long SEGMENT_BYTES_MAX = 32L << 20;
 
-  /** The data pages of all replica catch-ups together may use the heap size divided by this. */
+  /** The heap size divided by this limits the total size of all catch-up responses in progress. */
   private static final int HEAP_PER_PAGES = 16;
 
-  /** Far below the maximum response size on the Raft port. */
+  /** Limits a catch-up response to far less than the maximum response size on the Raft port. */
   private static final long PAGE_BYTES_MAX = 16L << 20;
 
   private final ReplicaSettings settings;
@@ -60,9 +56,7 @@ public final class RaftBudget {
         : (FULL_SHARES + SMALL_SHARE * (replicas - FULL_SHARES)) / replicas;
   }
 
-  /**
-   * The memory share of a replica that starts while {@code others} replicas are already running.
-   */
+  /** The memory share of a replica that starts while {@code others} replicas are running. */
   static double shareBeside(int others) {
     return others < FULL_SHARES ? 1 : SMALL_SHARE;
   }
@@ -81,15 +75,12 @@ public final class RaftBudget {
     return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
   }
 
-  /**
-   * The limit on a replica's decompressed entries that are not stored yet. Above it, the next entry
-   * waits for the store.
-   */
+  /** How many decompressed bytes may wait for the store before a replica stops applying entries. */
   static long expandedBytesMax(long heapBytes) {
     return (long) (SMALL_SHARE * queueBytes(1, heapBytes));
   }
 
-  /** The largest page of a catch-up that a replica may send or request, in bytes. */
+  /** The most bytes that a replica may send or request in one response of a catch-up. */
   int pageBytesMax() {
     long all = Runtime.getRuntime().maxMemory() / HEAP_PER_PAGES;
     long share = all / Math.max(FULL_SHARES, listed.size());

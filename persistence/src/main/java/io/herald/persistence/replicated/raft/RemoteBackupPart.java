@@ -22,10 +22,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Backs up a group that has no replica on this node. A remote member takes one checkpoint for each
- * {@link Backup.Step} and then sends the pages. A request is retried if its response is lost, so
- * requests are numbered, starting at 1. Requests go to the node rather than to its replica, so the
- * pages remain available if that replica splits or moves.
+ * Backs up a Raft group that has no replica on this node. A member on another node takes one
+ * checkpoint for each {@link Backup.Step}, and then sends the data in pages. Requests are numbered
+ * from 1, so that a request can be retried if its response is lost. The remote node serves the
+ * pages independently of its replica, so they remain available if that replica splits or moves.
  */
 public final class RemoteBackupPart implements Backup.Part {
   private static final Logger LOG = LoggerFactory.getLogger(RemoteBackupPart.class);
@@ -39,9 +39,9 @@ public final class RemoteBackupPart implements Backup.Part {
   private static final byte FAILED = 1;
 
   /**
-   * What a part contains.
+   * The data that one Raft group contributes to a backup.
    *
-   * @param groups the number of groups that the backup consists of
+   * @param groups the number of groups in the whole backup
    * @param topics empty for all
    */
   public record Scope(int group, int groups, List<String> topics) {}
@@ -72,8 +72,7 @@ public final class RemoteBackupPart implements Backup.Part {
   }
 
   /**
-   * Fetches the next page of the backup. Retries, because a busy node may take longer than the
-   * timeout of a single request.
+   * Fetches the next page of the backup. Retries, because a request to a busy node may time out.
    */
   @Override
   public ByteBuffer page() throws IOException {
@@ -96,7 +95,7 @@ public final class RemoteBackupPart implements Backup.Part {
     }
   }
 
-  /** The checkpoints that this node has taken for other nodes, by backup ID. */
+  /** Serves this node's replicas to other nodes that are taking a backup. */
   public static final class Source {
     /** After this idle time, the node running the backup is assumed to have failed. */
     private static final long SILENCE_NANOS = TimeUnit.MINUTES.toNanos(10);
@@ -104,7 +103,7 @@ public final class RemoteBackupPart implements Backup.Part {
     private final List<LocalReplica> groups;
     private final Map<Long, Served> served = new HashMap<>();
 
-    /** Creates a source; {@code groups} is a live view, by number. */
+    /** {@code groups} is a live view of the local replicas, indexed by group number. */
     public Source(List<LocalReplica> groups) {
       this.groups = groups;
     }
@@ -133,9 +132,7 @@ public final class RemoteBackupPart implements Backup.Part {
         return last.duplicate();
       }
 
-      /**
-       * Takes the checkpoint for one backup step, and returns the size of all checkpoints so far.
-       */
+      /** Takes the checkpoint for one backup step; returns the size of all checkpoints so far. */
       private ByteBuffer checkpoint(int number) throws IOException {
         part.checkpoint(Backup.Step.values()[number - 1]);
         return ByteBuffer.allocate(Long.BYTES).putLong(part.bytes()).flip();
@@ -147,7 +144,7 @@ public final class RemoteBackupPart implements Backup.Part {
       }
     }
 
-    /** Serves a {@link RemoteBackupPart} on another node. */
+    /** Handles a backup request from another node. Failures are encoded in the response. */
     public ByteBuffer answer(ByteBuffer json) {
       try {
         Request request = Json.read(json, Request.class);
@@ -205,10 +202,7 @@ public final class RemoteBackupPart implements Backup.Part {
       endAll(any -> true);
     }
 
-    /**
-     * Aborts the selected backups. Closes them asynchronously, because one may be taking a
-     * checkpoint.
-     */
+    /** Aborts the selected backups, asynchronously because one may be taking a checkpoint. */
     private void endAll(Predicate<Served> which) {
       List<Served> ended;
       synchronized (this) {

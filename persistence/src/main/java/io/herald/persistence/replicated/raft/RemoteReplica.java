@@ -7,17 +7,19 @@ import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.journal.StoreCopy.Progress;
+import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
-import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
-import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine.Snapshot;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -25,7 +27,8 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * A client for the replica of a group on another node.
+ * A client for the replica of a group on another node. Most methods call the method of the same
+ * name in that node's {@code ReplicaStateMachine}.
  *
  * @param isWorthWaiting polled while waiting for a response; if false, the request fails
  */
@@ -41,10 +44,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     FIT,
     /** The replica's disk is full, or its node is starting or cannot read the archive. */
     SLOW,
-    /**
-     * The replica is damaged or incomplete, its disk is failing or stalled, or its node is shutting
-     * down.
-     */
+    /** The replica is damaged or incomplete, its disk is failing, or its node is stopping. */
     UNFIT;
 
     public boolean countsAsReplica() {
@@ -52,7 +52,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     }
   }
 
-  private enum Kind {
+  enum Kind {
     FITNESS,
     SNAPSHOT,
     HAS_LOG,
@@ -69,13 +69,10 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
    * A query to another node's replica. {@code numbers} contains the numeric arguments of the state
    * machine method that {@code kind} selects.
    *
-   * @param groups the sender's {@link GroupKeys#groups}
+   * @param groups the number of Raft groups as of the last split that the sender has applied
    */
-  private record Query(
-      Kind kind, String id, List<Long> numbers, List<Position> positions, int groups) {
-    /**
-     * The response size that a page or file query requests, or the default if it specifies none.
-     */
+  record Query(Kind kind, String id, List<Long> numbers, List<Position> positions, int groups) {
+    /** The requested response size of a page or file query, or else the default. */
     long pageBytes() {
       return numbers.size() > 2 ? numbers.get(2) : StoreCopy.PAGE_BYTES;
     }
@@ -92,54 +89,85 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /**
-   * The response to {@link RemoteReplica#charge}.
+   * The source replica's response when a replica that is catching up reports how many bytes it has
+   * fetched. The source uses it to limit the catch-up rate.
    *
-   * @param pauseNanos how long the receiver must pause to keep the source within its rate
-   * @param appliedBytes see {@link ReplicaStateMachine#appliedBytes}
+   * @param pauseNanos how long the fetching node must pause
+   * @param appliedBytes the total size of the entries that the source has applied
    */
   record Charged(long pauseNanos, long appliedBytes) {}
 
-  /** Serves a query from another node. An empty response tells that node to retry later. */
-  static ByteBuffer answer(ByteBuffer query, ReplicaStateMachine machine) throws IOException {
-    Query asked = Json.read(query, Query.class);
-    String id = asked.id();
-    List<Long> numbers = asked.numbers();
-    asked.check(machine.keys());
-    try {
-      Object answer =
-          switch (asked.kind()) {
-            case FITNESS -> machine.fitness();
-            case SNAPSHOT -> machine.snapshot();
-            case HAS_LOG -> machine.hasLog(id, numbers.get(0), numbers.get(1));
-            case PAGE ->
-                encode(
-                    machine.page(
-                        asked.positions(), numbers.get(0), numbers.get(1) == 1, asked.pageBytes()));
-            case FILE ->
-                machine.file(
-                    numbers.get(0), asked.positions().get(0), numbers.get(1), asked.pageBytes());
-            case CHARGE -> machine.charge(numbers.get(0));
-            case PIECE -> machine.piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
-            case LENGTHS -> machine.lengths();
-            case LACKS -> machine.lacks(id, numbers.get(0));
-            case IDS -> {
-              List<String> ids = machine.ids();
-              machine.checkHasAll(asked.groups());
-              yield ids;
-            }
-          };
-      asked.check(machine.keys());
-      return answer instanceof ByteBuffer page ? page : ByteBuffer.wrap(Json.write(answer));
-    } catch (BehindException behind) {
-      return ByteBuffer.allocate(0);
+  /**
+   * The state that a replica reaches by copying another replica's store. It then replays the Raft
+   * entries that were committed in the meantime.
+   *
+   * @param term the term of the last entry known to be in the store
+   * @param index the index of that entry
+   * @param bytes the approximate size of the group's logs before compression
+   * @param ids the persistence IDs of the group
+   * @param groups the number of Raft groups as of the last split that the source has applied
+   * @param map the cluster map, including all changes up to that entry
+   */
+  public record Snapshot(
+      long term, long index, long bytes, List<String> ids, int groups, ClusterMap map) {
+    Snapshot only(Predicate<String> keys) {
+      return new Snapshot(term, index, bytes, ids.stream().filter(keys).toList(), groups, map);
+    }
+  }
+
+  /** Thrown when the node has not yet applied a required Raft log entry. */
+  public static final class BehindException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    BehindException() {
+      super("this node is behind the requesting node");
     }
   }
 
   /**
-   * Retries a query until it succeeds.
+   * A chunk of a log as stored on one node.
    *
-   * @param isRetryable selects the failures to retry
+   * @param index the last Raft log entry that the node had applied before reading the chunk
    */
+  record Piece(long index, LogChecksum sum) {
+    /** Whether this chunk has exactly the same events as a chunk read earlier on another node. */
+    boolean hasAllOf(Piece earlier, long from) {
+      return sum.checksum() == earlier.sum.checksum()
+          && sum.highest() >= earlier.sum.to()
+          && Math.max(from, sum.deletedTo() + 1) == Math.max(from, earlier.sum.deletedTo() + 1);
+    }
+  }
+
+  /**
+   * The highest sequence number of each log on a node.
+   *
+   * @param index the last Raft log entry that the node had applied before reading these numbers
+   */
+  record Lengths(long index, Map<String, Long> byId) {
+    byte[] toBytes() throws IOException {
+      var bytes = new ByteArrayOutputStream();
+      try (var out = new DataOutputStream(bytes)) {
+        out.writeLong(index);
+        out.writeInt(byId.size());
+        for (Map.Entry<String, Long> log : byId.entrySet()) {
+          out.writeUTF(log.getKey());
+          out.writeLong(log.getValue());
+        }
+      }
+      return bytes.toByteArray();
+    }
+
+    static Lengths from(DataInputStream in) throws IOException {
+      long index = in.readLong();
+      Map<String, Long> byId = new HashMap<>();
+      for (int left = in.readInt(); left > 0; left--) {
+        byId.put(in.readUTF(), in.readLong());
+      }
+      return new Lengths(index, byId);
+    }
+  }
+
+  /** Retries a call until it succeeds, the timeout passes or a failure is not retryable. */
   public static <T> T withRetries(
       Blocking<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable) throws IOException {
     long begun = System.nanoTime();
@@ -183,17 +211,14 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     return ask(Fitness.class, Kind.FITNESS, "");
   }
 
-  /** Calls {@link ReplicaStateMachine#snapshot} remotely. */
   Snapshot snapshot() throws IOException {
     return ask(Snapshot.class, Kind.SNAPSHOT, "");
   }
 
-  /** Calls {@link ReplicaStateMachine#hasLog} remotely. */
   boolean hasLog(String id, long highest, long index) throws IOException {
     return ask(Boolean.class, Kind.HAS_LOG, id, highest, index);
   }
 
-  /** Calls {@link ReplicaStateMachine#page} remotely. */
   Page page(List<Position> positions, long index, boolean takesFiles, long bytes)
       throws IOException {
     List<ByteBuffer> parts =
@@ -211,7 +236,6 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     return new Page(parts.subList(1, parts.size()), Json.read(parts.get(0), Progress.class));
   }
 
-  /** Calls {@link ReplicaStateMachine#file} remotely. */
   ByteBuffer file(StoreCopy.FileOffer file, long offset, long bytes) throws IOException {
     return ask(
         new Query(
@@ -222,13 +246,12 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
             group.keys().groups()));
   }
 
-  /** Calls {@link ReplicaStateMachine#charge} remotely. */
   Charged charge(long bytes) throws IOException {
     return ask(Charged.class, Kind.CHARGE, "", bytes);
   }
 
   /** Encodes the progress as JSON, followed by the changes, each prefixed with a 4-byte length. */
-  private static ByteBuffer encode(Page page) {
+  static ByteBuffer encode(Page page) {
     List<ByteBuffer> parts = new ArrayList<>(page.changes());
     parts.add(0, ByteBuffer.wrap(Json.write(page.progress())));
     var all =
@@ -246,19 +269,16 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     }
   }
 
-  /** Calls {@link ReplicaStateMachine#piece} remotely. */
   Piece piece(String id, long from, long to, long index) throws IOException {
     return ask(Piece.class, Kind.PIECE, id, from, to, index);
   }
 
-  /** Calls {@link ReplicaStateMachine#lengths} remotely. */
   Lengths lengths() throws IOException {
     Lengths theirs = ask(Lengths.class, Kind.LENGTHS, "");
     theirs.byId().keySet().removeIf(group.keys().negate()); // the peer may not have split yet
     return theirs;
   }
 
-  /** Calls {@link ReplicaStateMachine#ids} remotely. */
   public List<String> ids() throws IOException {
     return Stream.of(ask(String[].class, Kind.IDS, "")).filter(group.keys()).toList();
   }

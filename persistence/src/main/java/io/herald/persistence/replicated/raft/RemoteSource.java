@@ -18,10 +18,7 @@ import java.util.concurrent.locks.LockSupport;
  * {@link SendWindow} adapts the page size. Used by one thread at a time.
  */
 final class RemoteSource implements CatchUp.Source {
-  /**
-   * Fetched bytes are charged to the rate limit in batches of this size, because each charge is a
-   * request.
-   */
+  /** To save requests, bytes are charged to the remote node's rate limit in batches this large. */
   private static final long CHARGE_BYTES_MIN = 1 << 20;
 
   private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -35,7 +32,7 @@ final class RemoteSource implements CatchUp.Source {
   private final int pageBytesMax;
   private long unchargedBytes;
 
-  /** Fails once the local replica has stopped, after which nothing may be written. */
+  /** A check that throws if the local replica has stopped and must no longer be written to. */
   interface Check {
     void run() throws IOException;
   }
@@ -43,8 +40,9 @@ final class RemoteSource implements CatchUp.Source {
   /**
    * Creates a source.
    *
-   * @param index the Raft log index that the other replica must have applied
-   * @param throttle this node's rate limit; if empty, the other node's limit does not apply either
+   * @param index the Raft log index that the remote replica must have applied
+   * @param throttle this node's rate limit for catching up. If empty, the transfer is unthrottled,
+   *     even if the remote node has a limit
    */
   RemoteSource(
       RemoteReplica remote,

@@ -6,13 +6,12 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
-import java.io.ByteArrayOutputStream;
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
+import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
+import io.herald.persistence.replicated.raft.RemoteReplica.Lengths;
+import io.herald.persistence.replicated.raft.RemoteReplica.Piece;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.util.ArrayDeque;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -46,62 +45,8 @@ public final class ReplicaComparison {
 
   private final Endpoint self;
   private final List<LocalReplica> groups;
-  private final Executor thread; // may be busy for hours
+  private final Executor thread; // a comparison may occupy it for hours
   private ReplicaReport last = new ReplicaReport(true, List.of(), List.of());
-
-  /** Thrown when the node has not yet applied a required Raft log entry. */
-  public static final class BehindException extends IOException {
-    private static final long serialVersionUID = 1L;
-
-    BehindException() {
-      super("this node is behind the requesting node");
-    }
-  }
-
-  /**
-   * A chunk of a log as stored on one node.
-   *
-   * @param index the last Raft log entry that the node had applied before reading the chunk
-   */
-  record Piece(long index, LogChecksum sum) {
-    /**
-     * Whether this chunk contains exactly the same events as a chunk read earlier on another node.
-     */
-    boolean hasAllOf(Piece earlier, long from) {
-      return sum.checksum() == earlier.sum.checksum()
-          && sum.highest() >= earlier.sum.to()
-          && Math.max(from, sum.deletedTo() + 1) == Math.max(from, earlier.sum.deletedTo() + 1);
-    }
-  }
-
-  /**
-   * The highest sequence number of each log on a node.
-   *
-   * @param index the last Raft log entry that the node had applied beforehand
-   */
-  record Lengths(long index, Map<String, Long> byId) {
-    byte[] toBytes() throws IOException {
-      var bytes = new ByteArrayOutputStream();
-      try (var out = new DataOutputStream(bytes)) {
-        out.writeLong(index);
-        out.writeInt(byId.size());
-        for (Map.Entry<String, Long> log : byId.entrySet()) {
-          out.writeUTF(log.getKey());
-          out.writeLong(log.getValue());
-        }
-      }
-      return bytes.toByteArray();
-    }
-
-    static Lengths from(DataInputStream in) throws IOException {
-      long index = in.readLong();
-      Map<String, Long> byId = new HashMap<>();
-      for (int left = in.readInt(); left > 0; left--) {
-        byId.put(in.readUTF(), in.readLong());
-      }
-      return new Lengths(index, byId);
-    }
-  }
 
   public ReplicaComparison(Endpoint self, List<LocalReplica> groups, Executor thread) {
     this.self = self;
@@ -197,7 +142,6 @@ public final class ReplicaComparison {
     return self.toString();
   }
 
-  /** The comparison of two replicas of a group. */
   private final class Pair {
     private final LocalReplica group;
     private final ReplicaStateMachine local;
@@ -219,7 +163,7 @@ public final class ReplicaComparison {
       return !group.others().contains(remote.member());
     }
 
-    /** Reports a difference, or fails if a split or move explains it. */
+    /** Reports a difference between the replicas, or throws if a split or move has caused it. */
     private void confirm(Difference difference) throws IOException {
       // Catch up first, because the other node may already have applied a split or move.
       var unused = group.group().catchUp().handle((done, noLeader) -> done).join();
@@ -231,8 +175,8 @@ public final class ReplicaComparison {
     }
 
     /**
-     * Compares all logs. After each chunk, it pauses for as long as the chunk took, to limit the
-     * load.
+     * Compares all logs. To limit the load, it pauses after each chunk for as long as the chunk
+     * took.
      */
     void compare() throws IOException {
       Map<String, Long> missing = missing();
@@ -270,7 +214,7 @@ public final class ReplicaComparison {
           .removeIf(
               log -> {
                 long own = local.highest(log.getKey());
-                return own < 0 || own >= log.getValue(); // damaged logs are already being repaired
+                return own < 0 || own >= log.getValue(); // own < 0: the local log is damaged
               });
       return missing;
     }
@@ -351,7 +295,7 @@ public final class ReplicaComparison {
             isComplete,
             Stream.concat(last.unreachable().stream(), silent.stream()).distinct().toList(),
             Stream.concat(last.differences().stream(), difference.stream())
-                .distinct() // a local difference is found once per peer
+                .distinct() // each peer comparison can report the same local damage
                 .limit(DIFFERENCES_MAX)
                 .toList());
   }

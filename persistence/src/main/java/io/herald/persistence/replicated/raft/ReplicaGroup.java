@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.raft;
 
 import akka.Done;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -52,7 +53,6 @@ public final class ReplicaGroup {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
   private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
-  private static final long TRANSFER_MILLIS = 3000;
   private static final int IN_SYNC_CHECKS = 10;
   private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -77,7 +77,7 @@ public final class ReplicaGroup {
 
   private volatile RaftServer server;
   private volatile RaftServer.Division division; // null until Raft has started a replica
-  private volatile TermIndex lastEntry; // null until observe() has seen a log entry
+  private volatile TermIndex lastEntry; // null until the Raft log has been seen to have an entry
   private RaftTransport transport;
   private volatile Health health = new Health(false, false, false);
   private volatile boolean isAdmitted;
@@ -135,10 +135,7 @@ public final class ReplicaGroup {
     return keys;
   }
 
-  /**
-   * Switches this object to the new Raft group that a recovery has created. The local replica of
-   * the old group must have stopped.
-   */
+  /** Switches to the Raft group that a recovery has created. The old replica must have stopped. */
   void replace(ClusterMap.Group recovered) {
     division = null;
     readyTerm.set(0);
@@ -148,7 +145,7 @@ public final class ReplicaGroup {
     onLeaderChanged("");
   }
 
-  /** The leader's {@code RaftMember.disk}; empty if there is no leader. */
+  /** The leader's disk ID; empty if there is no leader. */
   String leader() {
     return leader.disk();
   }
@@ -191,8 +188,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The epoch in which this node leads, or 0; see {@code LeaderRules.update}. Also 0 if it is the
-   * only member, because a write needs two replicas before it is acknowledged. Does not block.
+   * This node's leader epoch, or 0 if it is not the leader. Also 0 if it is the group's only
+   * member, because a write needs two replicas before it is acknowledged. Does not block.
    */
   public long leadingEpoch() {
     long term = leadingTerm();
@@ -219,8 +216,7 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The current term if this node leads and has applied all entries of earlier terms; otherwise 0.
-   * Does not block.
+   * The current term if this node leads and has applied all earlier terms, or 0. Does not block.
    */
   public long leadingTerm() {
     long term = readyTerm.get();
@@ -231,10 +227,7 @@ public final class ReplicaGroup {
         .orElse(0L);
   }
 
-  /**
-   * The leader according to the local replica, possibly itself; empty unless it is a voter. Does
-   * not block.
-   */
+  /** The leader as the local replica sees it; empty if the replica is no voter. Does not block. */
   public Optional<KnownLeader> knownLeader() {
     return asVoter()
         .flatMap(
@@ -253,16 +246,15 @@ public final class ReplicaGroup {
         .filter(own -> !own.getInfo().getLifeCycleState().isClosingOrClosed());
   }
 
-  /** Called when Raft starts the local replica. */
   void onStarted(RaftServer.Division own) {
     lastEntry = null;
     division = own;
   }
 
   /**
-   * The last Raft log entry as of the latest {@link #observe}. It is cached because querying Ratis
-   * blocks while a leader's appends wait for a stalled disk. Empty if the replica may be joining
-   * the group; the caller must then read the exact value from Ratis.
+   * Returns the last Raft log entry from a cache, because Ratis would block while the leader's disk
+   * is stalled. Empty if the replica may still be joining the group; the caller must then ask
+   * Ratis.
    */
   Optional<TermIndex> lastEntry() {
     return asVoter()
@@ -278,11 +270,11 @@ public final class ReplicaGroup {
   }
 
   /**
-   * Commits a cluster map through Raft after all earlier proposals, even while the proposal queue
-   * is closed. The entry has no effect unless Raft appends it in the given term.
+   * Commits a cluster map through Raft, after all earlier proposals. Works even while the proposal
+   * queue is closed. The entry has no effect unless Raft appends it in the given term.
    *
-   * @return completes when the entry has been applied here, or Raft has rejected it or ended the
-   *     term; never fails
+   * @return completes normally when the entry has been applied here, when Raft has rejected it, or
+   *     when the term has ended
    */
   public CompletableFuture<Done> commit(long term, ClusterMap map) {
     var change =
@@ -321,8 +313,8 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The first candidate that is responsive, in sync and at least as fit as {@code wanted}. Empty
-   * unless this node leads and no membership change is being committed.
+   * The first candidate for leadership that is responsive, in sync and at least as healthy as
+   * {@code wanted}. Empty unless this node leads and no membership change is being committed.
    */
   public Optional<RaftMember> successor(List<RaftMember> candidates, Fitness wanted) {
     return candidates.stream().filter(other -> maySucceed(other, wanted)).findFirst();
@@ -359,11 +351,16 @@ public final class ReplicaGroup {
   public boolean transferLeadership(RaftMember to) throws IOException {
     if (isAddingMember()) {
       return RatisInternals.handOver(
-          server.getDivision(id()), RaftPeers.id(to), Duration.ofMillis(TRANSFER_MILLIS));
+          server.getDivision(id()), RaftPeers.id(to), Timeouts.RAFT_TRANSFER);
     }
     var request =
         new TransferLeadershipRequest(
-            directClient, server.getId(), id(), 0, RaftPeers.id(to), TRANSFER_MILLIS);
+            directClient,
+            server.getId(),
+            id(),
+            0,
+            RaftPeers.id(to),
+            Timeouts.RAFT_TRANSFER.toMillis());
     return server.transferLeadership(request).isSuccess();
   }
 
@@ -392,17 +389,13 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The last fsynced index of the Raft log; empty unless a later entry is known to be waiting for
-   * an fsync. Does not block.
+   * The Raft log's last fsynced index, if a later entry is waiting for an fsync. Does not block.
    */
   public OptionalLong unsyncedAfter() {
     return beforeLastEntry(RaftLog::getFlushIndex);
   }
 
-  /**
-   * The commit index; empty unless this node leads and a later entry is known to be uncommitted.
-   * Does not block.
-   */
+  /** The commit index, if this node leads and a later entry is uncommitted. Does not block. */
   public OptionalLong uncommittedAfter() {
     return running().filter(own -> own.getInfo().isLeader()).isPresent()
         ? beforeLastEntry(RaftLog::getLastCommittedIndex)
@@ -411,7 +404,7 @@ public final class ReplicaGroup {
 
   private OptionalLong beforeLastEntry(ToLongFunction<RaftLog> position) {
     Optional<RaftServer.Division> own = asVoter();
-    TermIndex last = lastEntry; // read after asVoter(), as starting a replica resets it
+    TermIndex last = lastEntry; // read after asVoter(): a restart clears lastEntry
     if (own.isEmpty() || last == null) {
       return OptionalLong.empty();
     }
@@ -423,7 +416,7 @@ public final class ReplicaGroup {
     return health;
   }
 
-  /** This node's fitness, assuming that its replica is intact. */
+  /** How well this node could lead the group, assuming that its replica is intact. */
   public Fitness fitness() {
     Health now = health;
     if (now.isDiskFailing() || isStopping) {
@@ -454,7 +447,6 @@ public final class ReplicaGroup {
     isStopping = true;
   }
 
-  /** Whether a follower has responded recently. */
   public boolean isResponsive(RaftMember follower) throws IOException {
     return followers(server.getDivision(id()))
         .anyMatch(
@@ -479,9 +471,7 @@ public final class ReplicaGroup {
     }
   }
 
-  /**
-   * Submits the queued proposals. Ratis appends on the calling thread, which preserves their order.
-   */
+  /** Submits the queued proposals. They stay in order, because Ratis appends on this thread. */
   private void propose() {
     for (Proposal next = queue.next(); next != null; next = queue.next()) {
       Proposal proposal = next;
@@ -495,9 +485,9 @@ public final class ReplicaGroup {
 
   private void onReply(Proposal proposal, Throwable failure) {
     if (failure instanceof NotLeaderException) {
-      return; // the proposal may still commit; losing the leadership fails it later
+      return; // the proposal may still commit; if not, it fails when this node steps down
     } else if (failure != null) {
-      proposal.failed(new IOException("Raft has rejected the write: " + failure, failure));
+      proposal.failed(new IOException("the write failed in Raft: " + failure, failure));
     }
     queue.ended(proposal);
     proposeLater();

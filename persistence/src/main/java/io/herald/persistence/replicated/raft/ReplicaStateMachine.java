@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.ByteThrottle;
@@ -14,11 +15,14 @@ import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
 import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
-import io.herald.persistence.replicated.raft.ReplicaComparison.BehindException;
-import io.herald.persistence.replicated.raft.ReplicaComparison.Lengths;
-import io.herald.persistence.replicated.raft.ReplicaComparison.Piece;
+import io.herald.persistence.replicated.raft.RemoteReplica.Lengths;
+import io.herald.persistence.replicated.raft.RemoteReplica.Piece;
+import io.herald.persistence.replicated.raft.RemoteReplica.Query;
+import io.herald.persistence.replicated.raft.RemoteReplica.Snapshot;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
@@ -77,30 +81,20 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private static final int COPIED_MAX = 99; // percent; below 100 because the total is an estimate
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  /** Another replica's catch-up counts as finished once it has requested no page for this long. */
-  private static final long CATCH_UP_IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
-
   private static final Backoff CATCH_UP_BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
 
-  /**
-   * How long {@link #close} waits for a catch-up to stop. Stopping takes longer only if the disk is
-   * stalled.
-   */
+  /** How long {@code close} waits for a catch-up to stop. This suffices unless the disk stalls. */
   private static final long CLOSE_SECONDS = 5;
 
   /** The minimum amount of the Raft log to retain, unless a lower limit is configured. */
   private static final long LOG_BYTES_MIN = 4 << 20;
 
-  /**
-   * The Raft log's size limit is adapted to the store's size once per this many {@link #purgeLog}
-   * calls.
-   */
+  /** The Raft log's size limit is recalculated once in this many calls of {@code purgeLog}. */
   private static final int TRIMS_PER_RESIZE = 60;
 
   /**
-   * Limits the cost of measuring the store's size: the pause between measurements is this many
-   * times as long as the last measurement took.
+   * The pause between measurements of the store's size, as a multiple of the time that one takes.
    */
   private static final int MEASUREMENT_REST_FACTOR = 500;
 
@@ -119,18 +113,18 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
   private final AtomicLong bytes = new AtomicLong(); // of all applied entries, uncompressed
   private final AtomicLong expandedBytes = new AtomicLong(); // decompressed, but not yet stored
-  private volatile long bytesDurable; // value of bytes at the last durable entry
-  private long bytesAtTrim; // value of bytes at the entry nextTrim
+  private volatile long bytesDurable; // bytes applied up to the last fsynced entry
+  private long bytesAtTrim; // bytes applied up to the index nextTrim
   private long bytesTrimmed;
   private long nextTrim = RaftLog.INVALID_LOG_INDEX;
-  private int trims; // used by one thread
-  private volatile long storeBytes; // on disk
-  private long measureAtNanos = System.nanoTime(); // used by one thread
-  private long usefulLogBytes; // used by one thread
+  private int trims; // not shared between threads
+  private volatile long storeBytes; // the size of this group's data on disk
+  private long measureAtNanos = System.nanoTime(); // not shared between threads
+  private long usefulLogBytes; // not shared between threads
   private volatile IntSupplier copiedPercent = () -> 0;
   private volatile LongSupplier fetchedBytes = () -> 0;
-  private volatile long pageServedNanos = System.nanoTime() - CATCH_UP_IDLE_NANOS;
-  private volatile long catchUpIndex; // see AppliedState; written under the marking lock
+  private volatile long pageServedNanos = System.nanoTime() - Timeouts.CATCH_UP_IDLE.toNanos();
+  private volatile long catchUpIndex; // guarded by the lock "marking" for writes
   private volatile CompletableFuture<TermIndex> catchingUp =
       CompletableFuture.completedFuture(null);
   private final AtomicInteger failedCatchUps =
@@ -140,10 +134,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private volatile boolean isCopying;
   private volatile long appliedBefore = RaftLog.INVALID_LOG_INDEX;
 
-  /**
-   * Creates the state machine of a group. It bootstraps the group if this node is an initial member
-   * that has not done so yet.
-   */
+  /** Creates a state machine, which bootstraps its group if this node has yet to do so. */
   public ReplicaStateMachine(
       EmbeddedStore store,
       ReplicaGroup group,
@@ -206,16 +197,13 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     synchronized (order) {
       if (expandedBytes.get() > RaftBudget.expandedBytesMax(Runtime.getRuntime().maxMemory())) {
-        applied().join(); // backpressure: a few compressed megabytes can exceed the heap
+        applied().join(); // wait for the store, or decompressed entries could fill the heap
       }
       return apply(transaction.getLogEntry());
     }
   }
 
-  /**
-   * Applies an entry. Synchronized so that an fsync or a snapshot never sees a partly applied
-   * entry.
-   */
+  /** Synchronized, so that an fsync or a snapshot never sees a partly applied entry. */
   private synchronized CompletableFuture<Message> apply(LogEntryProto entry) {
     ByteBuffer content =
         entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer().slice();
@@ -240,7 +228,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
     CompletableFuture<?> whole =
         CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
-            .exceptionally(rejected -> null); // the sender handles the failure
+            .exceptionally(failure -> null); // the proposing node handles the failure
     count(content, whole);
     applying = applying.isDone() ? whole : applying.thenCombine(whole, (one, other) -> null);
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
@@ -275,8 +263,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Applies a new cluster map. If it splits this group, the store is fsynced first, because this
-   * group's Raft log can no longer restore the data that moves to the new group after a crash.
+   * Applies a new cluster map. If the map splits this group, the store is fsynced first. After the
+   * split, this group's Raft log can no longer be replayed to recover the data that has moved.
    */
   private void onMap(ClusterMap map) {
     if (!identity.current().splits(group.number(), map)) {
@@ -286,8 +274,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     int child = map.groups().size() - 1;
     applying.join();
     store.syncAll();
-    // The new group's data is complete unless one of its logs is damaged, which any failed
-    // write or fsync causes. The store's health is no guide, because a slow fsync affects it.
+    // A failed write or fsync marks a log as damaged, so check the new group's logs. The
+    // store's health check would be too strict, because it also fails on a slow fsync.
     boolean hasData = damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
     try {
       identity.update(own -> own.splitting(group.number(), map, hasData));
@@ -298,7 +286,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     LOG.info("Raft group {} has split off group {}", group.number(), child);
   }
 
-  /** What this replica has stored. Does not block. */
+  /** The position, size and completeness of this replica's data. Does not block. */
   GroupStatus.Content content(RaftLog log) {
     TermIndex applied = getLastAppliedTermIndex();
     TermIndex logged = group.lastEntry().orElseGet(log::getLastEntryTermIndex);
@@ -322,12 +310,11 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
   }
 
-  /** Completes when all entries so far have been applied to the store, snapshots included. */
+  /** Completes when the store has written all entries applied so far, including actor snapshots. */
   synchronized CompletableFuture<?> applied() {
     return applying;
   }
 
-  /** All persistence IDs of the group. */
   List<String> ids() throws IOException {
     return store.ids().stream().filter(isMine).toList();
   }
@@ -357,7 +344,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     boolean isInLog = // a leader may have applied entries that only its followers have fsynced
         division().getRaftLog().getFlushIndex() >= applied.getIndex();
     synchronized (marking) {
-      // Skip the update if a catch-up has started, because it may have deleted logs in lengths.
+      // Record nothing if a catch-up began during the fsync. It may have deleted logs.
       if (isInLog && !isClosed && isIntact() && !isCopying && catchUpIndex == before) {
         writeMark(applied, lengths);
         bytesDurable = now.bytes();
@@ -373,7 +360,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return new Lengths(index, byId);
   }
 
-  /** Persists the last durable entry, unless a catch-up has advanced further in the meantime. */
+  /** Records on disk that the store is fsynced up to this entry. The position never moves back. */
   private void writeMark(TermIndex applied, Map<String, Long> lengths) throws IOException {
     synchronized (marking) {
       if (durable == null || applied.compareTo(durable) >= 0) {
@@ -417,7 +404,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       storeBytes = StoreCopy.diskBytes(store, ids());
       measureAtNanos = begun + MEASUREMENT_REST_FACTOR * (System.nanoTime() - begun);
     }
-    if (isResizing) { // cap the log at the store's size: copying the store is then as cheap
+    if (isResizing) { // a Raft log larger than the store costs more to send than a snapshot
       usefulLogBytes = Math.max(LOG_BYTES_MIN, storeBytes);
     }
     long enough = Math.min(budget.keptLogBytes(), usefulLogBytes);
@@ -430,7 +417,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   private boolean isServingCatchUp() {
-    return System.nanoTime() - pageServedNanos < CATCH_UP_IDLE_NANOS;
+    return System.nanoTime() - pageServedNanos < Timeouts.CATCH_UP_IDLE.toNanos();
   }
 
   /** The uncompressed size of all entries that this state machine has applied. Does not block. */
@@ -438,18 +425,16 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return bytes.get();
   }
 
-  /** Completes once this node has applied all previously committed entries. */
+  /** Serves an empty read, which Ratis runs only after all committed entries are applied. */
   @Override
   public CompletableFuture<Message> query(Message nothing) {
     return CompletableFuture.completedFuture(Message.EMPTY);
   }
 
-  /** Serves queries from a {@link RemoteReplica} on another node. */
   @Override
   public CompletableFuture<Message> queryStale(Message queryBytes, long minIndex) {
     try {
-      ByteBuffer answer =
-          RemoteReplica.answer(queryBytes.getContent().asReadOnlyByteBuffer(), this);
+      ByteBuffer answer = answer(queryBytes.getContent().asReadOnlyByteBuffer());
       return CompletableFuture.completedFuture(
           Message.valueOf(UnsafeByteOperations.unsafeWrap(answer)));
     } catch (IOException | RuntimeException failure) {
@@ -457,21 +442,38 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     }
   }
 
-  /**
-   * The state that another replica reaches by a {@link CatchUp} from this one. It then replays the
-   * Raft entries that were committed during the catch-up.
-   *
-   * @param term the term of the last entry known to be in the store
-   * @param index the index of that entry
-   * @param bytes the approximate size of the group's logs before compression
-   * @param ids the persistence IDs of the group
-   * @param groups the source's {@link GroupKeys#groups}
-   * @param map the cluster map, including all changes up to that entry
-   */
-  public record Snapshot(
-      long term, long index, long bytes, List<String> ids, int groups, ClusterMap map) {
-    Snapshot only(Predicate<String> keys) {
-      return new Snapshot(term, index, bytes, ids.stream().filter(keys).toList(), groups, map);
+  /** Serves a query from another node. An empty response tells that node to retry later. */
+  private ByteBuffer answer(ByteBuffer request) throws IOException {
+    Query asked = Json.read(request, Query.class);
+    String id = asked.id();
+    List<Long> numbers = asked.numbers();
+    asked.check(isMine);
+    try {
+      Object result =
+          switch (asked.kind()) {
+            case FITNESS -> fitness();
+            case SNAPSHOT -> snapshot();
+            case HAS_LOG -> hasLog(id, numbers.get(0), numbers.get(1));
+            case PAGE ->
+                RemoteReplica.encode(
+                    page(
+                        asked.positions(), numbers.get(0), numbers.get(1) == 1, asked.pageBytes()));
+            case FILE ->
+                file(numbers.get(0), asked.positions().get(0), numbers.get(1), asked.pageBytes());
+            case CHARGE -> charge(numbers.get(0));
+            case PIECE -> piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
+            case LENGTHS -> lengths();
+            case LACKS -> lacks(id, numbers.get(0));
+            case IDS -> {
+              List<String> ids = ids();
+              checkHasAll(asked.groups());
+              yield ids;
+            }
+          };
+      asked.check(isMine);
+      return result instanceof ByteBuffer raw ? raw : ByteBuffer.wrap(Json.write(result));
+    } catch (BehindException behind) {
+      return ByteBuffer.allocate(0);
     }
   }
 
@@ -497,25 +499,25 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Whether this replica can repair another replica's log: the local log is intact and reaches
-   * sequence number {@code highest}, once Raft entry {@code index} is applied.
+   * Whether this replica can repair another replica's log. That requires the local log to be intact
+   * and to reach sequence number {@code highest} once Raft entry {@code index} is applied.
    *
-   * @throws IOException if the local log is longer than {@code highest} but is marked as damaged,
-   *     which a single read error can cause. The caller must then retry. If no replica is intact,
-   *     the one with the longest log accepts what it can still read, and the others copy from it
+   * @throws IOException if the local log is longer but damaged; the caller must retry later. If all
+   *     copies are damaged, the replica with the longest copy keeps what it can read, and the
+   *     others then copy from that replica
    */
   boolean hasLog(String id, long highest, long index) throws IOException {
     var unused = appliedTo(index);
     if (store.damaged().getOrDefault(id, 0L) > highest) {
-      throw new IOException("its replica is longer, and is waiting for a repair too");
+      throw new IOException("that node's copy of the log is longer, but also needs a repair");
     }
     return highest(id) >= highest;
   }
 
   /**
-   * Creates a backup part for the given topics, or all topics, that includes every committed entry.
-   *
-   * @param groups the number of groups that the backup consists of
+   * Backs up this group's committed data for the given topics, or for all topics if none are given.
+   * {@code groups} is the number of Raft groups that the caller knows of. The backup fails if this
+   * group has split since then.
    */
   LocalBackupPart part(Collection<String> topics, int groups) {
     long lastCatchUp = catchUpIndex;
@@ -540,7 +542,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
 
   /**
    * Verifies that a completed read has missed no data. Fails if the replica is closed or catching
-   * up, or if its group has split since the cluster had {@code groups} groups.
+   * up, or has split. {@code groups} is the number of Raft groups that the reader knows of.
    */
   public void checkHasAll(int groups) throws IOException {
     checkIsOpen(); // a node that has left the group deletes its logs
@@ -566,7 +568,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return page;
   }
 
-  /** Reads part of a file that a page has offered; see {@link StoreCopy#readFile}. */
+  /** Reads part of a compressed log file for a replica that is catching up. */
   ByteBuffer file(long first, Position end, long offset, long bytes) throws IOException {
     pageServedNanos = System.nanoTime();
     return StoreCopy.readFile(store, first, end, offset, pageBytes(bytes));
@@ -576,7 +578,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return (int) Math.min(wanted, budget.pageBytesMax());
   }
 
-  /** Counts bytes that another replica has fetched against this node's catch-up rate. */
+  /** Charges the bytes that another replica has fetched to this node's catch-up rate limit. */
   RemoteReplica.Charged charge(long fetched) {
     return new RemoteReplica.Charged(
         budget.served().charge(fetched, System.nanoTime()), appliedBytes());
@@ -587,7 +589,10 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return store.highestSequenceNr(id).exceptionally(damaged -> -1L).join();
   }
 
-  /** The last applied Raft log index, which must be at least {@code index}. */
+  /**
+   * Waits until the store has written all applied entries, and returns the last applied Raft index.
+   * Fails if entry {@code index} has not been applied yet.
+   */
   long appliedTo(long index) throws BehindException {
     TermIndex last;
     CompletableFuture<?> before;
@@ -641,9 +646,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return catchingUp;
   }
 
-  /**
-   * Logs a failed catch-up and sleeps, because the leader would otherwise restart it immediately.
-   */
+  /** Logs a failed catch-up and sleeps, because the leader would otherwise restart it at once. */
   private void onCatchUpFailed(RaftMember leader, Exception cause) {
     if (!isClosed) {
       if (failedCatchUps.get() == 0) {
@@ -692,8 +695,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Fetches the description of the leader's snapshot. If the leader has applied splits that this
-   * replica has not, this replica releases the topics and partitions that moved to other groups.
+   * Fetches the description of the leader's snapshot. If this replica has missed a split of its
+   * Raft group, it stops serving the topics and partitions that moved to other groups.
    */
   private Snapshot snapshotOf(RemoteReplica leader) throws IOException {
     Snapshot snapshot = leader.snapshot();
@@ -743,7 +746,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
             () -> appliedTo(last), TIMEOUT_NANOS, BehindException.class::isInstance);
   }
 
-  /** Resumes replication after a catch-up; see {@code RatisInternals.resumeAfter}. */
+  /** Tells Ratis that a catch-up is complete, so that this replica accepts entries again. */
   public void resume() throws IOException {
     if (!isCopying && awaitsResume()) {
       RatisInternals.resumeAfter(division(), durable);
@@ -778,7 +781,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return copiedPercent.getAsInt();
   }
 
-  /** The number of bytes that the latest catch-up has fetched so far. */
   public long fetchedBytes() {
     return fetchedBytes.getAsLong();
   }
@@ -880,7 +882,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return damaged == others.size();
   }
 
-  /** Called when the Raft log cannot be written. */
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
     diskHasFailed.accept(cause);
@@ -915,8 +916,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   }
 
   /**
-   * Records the new leader. If that is this node, first fsyncs its vote; Ratis calls this before
-   * the leader accepts writes.
+   * Records the new leader. If this node has won the election, its vote is fsynced first. Ratis
+   * calls this method before the leader accepts writes.
    */
   @Override
   public void notifyLeaderChanged(RaftGroupMemberId member, RaftPeerId leader) {
@@ -933,7 +934,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
 
   /**
    * Reports this node as a ready leader once the store has written all entries of earlier terms.
-   * Ratis calls this as soon as it has passed them to the state machine.
+   * Ratis calls this method when those entries are applied, but the writes may still be in
+   * progress.
    */
   @Override
   public void notifyLeaderReady() {

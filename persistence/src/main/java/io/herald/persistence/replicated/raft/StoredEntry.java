@@ -19,7 +19,8 @@ import org.apache.ratis.protocol.RaftPeerId;
 public record StoredEntry(
     long term, long index, Optional<ByteBuffer> proposal, List<String> disks) {
   /**
-   * Checks a group's whole log and reports the entries after an index; see {@code RaftFiles.read}.
+   * Checks a group's whole Raft log, reports the entries after an index, and returns the last
+   * index.
    */
   public static long readAll(
       Path group, AppliedState applied, long after, Consumer<StoredEntry> entries)

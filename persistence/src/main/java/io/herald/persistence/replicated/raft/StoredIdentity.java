@@ -20,9 +20,8 @@ public final class StoredIdentity {
   private record Digest(Optional<ClusterMap> map, String text) {}
 
   /**
-   * Creates an instance for an identity that has already been written to the file.
-   *
-   * @param onChange runs on the caller's thread before a change returns; must not block
+   * Starts from {@code written}, the file's current content. {@code onChange} runs on the thread
+   * that makes a change, and must not block.
    */
   public StoredIdentity(Path directory, DiskIdentity written, Runnable onChange) {
     this.directory = directory;
@@ -31,7 +30,6 @@ public final class StoredIdentity {
     this.onChange = onChange;
   }
 
-  /** The current identity. Does not block. */
   public DiskIdentity current() {
     return current.get();
   }
@@ -41,7 +39,7 @@ public final class StoredIdentity {
     return current().map().orElseThrow();
   }
 
-  /** The {@link ClusterMap#digest}; empty without a cluster. */
+  /** A hash of this node's cluster map; empty without a cluster. */
   public String digest() {
     Optional<ClusterMap> map = current().map();
     Digest last = digest;
@@ -62,8 +60,8 @@ public final class StoredIdentity {
   }
 
   /**
-   * Like {@link #learn(ClusterMap)}, but also merges {@code copiedMillis} from a cluster node's
-   * status.
+   * Merges another node's cluster map in memory. Also adopts that node's {@code copiedMillis}, the
+   * time when a copied data directory was last detected, if it is newer.
    */
   public void learn(NodeStatus other) {
     current.updateAndGet(own -> own.copiedAt(other.copiedMillis()));

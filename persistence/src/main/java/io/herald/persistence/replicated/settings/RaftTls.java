@@ -17,10 +17,10 @@ import javax.net.ssl.TrustManager;
  *
  * @param keyManager queried for the key on each handshake, so that the key can be rotated; likewise
  *     {@code trustManager}
- * @param rejected receives the reason why an incoming connection failed
+ * @param onHandshakeFailure receives the reason why an incoming connection failed
  */
 public record RaftTls(
-    KeyManager keyManager, TrustManager trustManager, Consumer<Throwable> rejected) {
+    KeyManager keyManager, TrustManager trustManager, Consumer<Throwable> onHandshakeFailure) {
   private static final String[] PROTOCOLS = {"TLSv1.3"};
 
   /** ChaCha20 if the JVM runs without C2, because only C2 uses the CPU's AES-GCM instructions. */
@@ -29,10 +29,7 @@ public record RaftTls(
           ? "TLS_CHACHA20_POLY1305_SHA256"
           : "TLS_AES_128_GCM_SHA256";
 
-  /**
-   * Uses a new context for each connection, because a resumed session would skip certificate
-   * validation.
-   */
+  /** Creates a context per connection, because a resumed session skips certificate validation. */
   private SSLSocketFactory sockets() {
     try {
       SSLContext context = SSLContext.getInstance("TLS");
@@ -61,7 +58,7 @@ public record RaftTls(
       // Do not log port probes that disconnect immediately.
       if (failure.getCause() instanceof SSLException
           || !(failure.getCause() instanceof IOException)) {
-        rejected.accept(failure);
+        onHandshakeFailure.accept(failure);
       }
       throw failure;
     }

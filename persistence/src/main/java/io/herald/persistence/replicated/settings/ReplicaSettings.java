@@ -13,16 +13,17 @@ import java.util.Optional;
  * @param self one of the members
  * @param zone this node's failure domain; empty if it has none
  * @param listen the bind address, which may differ from the advertised address
- * @param members the cluster addresses of all replica nodes. Raft uses each port plus one, and
- *     likewise for {@code listen}
- * @param directory for the Raft logs
- * @param failureAfter the time within which a silent leader is usually replaced
+ * @param members the cluster addresses of all replica nodes. Raft uses the next higher port of each
+ *     address, and of {@code listen}
+ * @param directory the directory for the Raft logs
+ * @param failureAfter the time within which an unresponsive leader is usually replaced
  * @param replaceAfter the downtime after which a node's replicas are rebuilt elsewhere; 0 = never
  * @param rejoins whether a removed node rejoins as a new node when it restarts
- * @param changeBytesMax the largest store change
- * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes; each
- *     group's log is one to two times this size, or as large as a store that is being copied. If a
- *     node has more than four replicas, they share four times this size
+ * @param changeBytesMax the maximum size of one change to the store
+ * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes. Each
+ *     group's log is one to two times this size. While a replica copies the group's data, the log
+ *     may grow as large as that data. If a node has more than four replicas, they share four times
+ *     this size
  * @param catchUpRate the bytes per second for catch-ups in each direction; positive
  * @param tls empty for plaintext connections
  */
@@ -42,7 +43,6 @@ public record ReplicaSettings(
     Optional<RaftTls> tls) {
   private static final int BUFFER_BYTES_MIN = 8 << 20;
 
-  /** Headroom for the overhead that Raft adds to an entry. */
   private static final int ENTRY_OVERHEAD_BYTES = 64 << 10;
 
   /** The largest change that every node accepts, regardless of its settings. */
@@ -54,7 +54,7 @@ public record ReplicaSettings(
     members = List.copyOf(members);
   }
 
-  /** The size of a buffer for entries with changes of up to the given size, both in bytes. */
+  /** The buffer size in bytes for a Raft entry with a payload of up to {@code changeBytes}. */
   public static int bufferBytes(int changeBytes) {
     return Math.max(BUFFER_BYTES_MIN, changeBytes + ENTRY_OVERHEAD_BYTES);
   }

@@ -14,11 +14,12 @@ public interface PeerArchives {
   PeerArchives NONE = (proof, archiveId) -> Map.of();
 
   /**
-   * Publishes this node's proof that it can read its archive; an empty string means that it cannot.
+   * Shares this node's proof of which archive it can read, and returns the other nodes' proofs. An
+   * empty proof means that the node cannot read its archive.
    *
    * @param archiveId the ID of the archive that this node last read; 0 if it has read none
-   * @return the latest proofs of the other nodes that store replicas. A node that has been down for
-   *     a while is left out, so that it does not block the others
+   * @return the latest proof of each other node that stores replicas. A node that has been down for
+   *     a while is omitted, so that it does not block the remaining nodes
    */
   Map<Endpoint, String> exchange(String ownProof, int archiveId);
 

@@ -24,24 +24,24 @@ public interface PeerDisks {
    */
   boolean failOverIf(boolean isFull, long reserveBytes);
 
-  /** The peers' disks on which low free space makes this node delete finished messages. */
+  /**
+   * The peers' disks that this node monitors. If one is low, the node deletes finished messages.
+   */
   default List<Level> all() {
     return List.of();
   }
 
-  /**
-   * The disks that some Raft group cannot do without. If one is full, that group rejects publishes.
-   */
+  /** The peers' disks that a Raft group needs for its majority. If one is full, publishes fail. */
   default List<Level> needed() {
     return List.of();
   }
 
-  /** Whether a node in {@link #all} has a replica of a topic or partition that runs here. */
+  /** Whether the given peer has a replica of a topic or partition that this node leads. */
   default boolean stores(String node, TopicOrPartition key) {
     return true;
   }
 
-  /** Whether a topic or partition rejects writes if the given node in {@link #needed} is full. */
+  /** Whether a topic or partition must reject writes while the given peer's disk is full. */
   default boolean needs(String node, TopicOrPartition key) {
     return true;
   }
@@ -51,6 +51,8 @@ public interface PeerDisks {
     return Optional.empty();
   }
 
-  /** Accounts for the disk space of deleted segments before the other nodes report it. */
+  /**
+   * Adds the size of deleted segments to the peers' estimated free space, before they report it.
+   */
   default void deleted(TopicOrPartition partition, long bytes) {}
 }

@@ -15,7 +15,7 @@ public interface RaftGroups {
   /** The cluster's unique ID; empty until this node has bootstrapped or discovered its cluster. */
   Optional<String> clusterId();
 
-  /** When a node of this cluster last found its data directory to be a copy; 0 = never. */
+  /** When a node last detected that its data directory was copied, in epoch millis; 0 = never. */
   long copiedMillis();
 
   /**

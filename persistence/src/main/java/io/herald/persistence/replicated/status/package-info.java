@@ -1,4 +1,2 @@
-/**
- * What the replicated store tells the broker about its Raft groups and the disks of other nodes.
- */
+/** What the replicated store tells the broker about its Raft groups and the other nodes' disks. */
 package io.herald.persistence.replicated.status;

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Which disks in a group of three cause an owner to delete messages or reject publishes. */
+/** Which disks in a group of three cause a leader to delete messages or reject publishes. */
 class DiskMonitorTest {
   private static final Level FULL = new Level("full", 1 << 20, 16 << 20);
   private static final Level TIGHT = new Level("tight", 500 << 20, 16 << 20);

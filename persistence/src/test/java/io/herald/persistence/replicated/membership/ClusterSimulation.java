@@ -37,7 +37,7 @@ import java.util.stream.Stream;
  * and changes settings. A seed reproduces the whole run.
  *
  * <ul>
- *   <li>Safety: a key has one owner, which has all of its acknowledged data unless a recovery has
+ *   <li>Safety: a key has one leader, which has all of its acknowledged data unless a recovery has
  *       announced the loss. No disk with a last copy is discarded ({@link SimulationChecker}).
  *   <li>Liveness: when the faults end, the cluster converges. It needs a recovery only for groups
  *       in which no majority has intact data.
@@ -214,14 +214,14 @@ final class ClusterSimulation {
     return isPublishing && (isSmall() || random.nextInt(4) == 0);
   }
 
-  /** The groups that a node should hold. All nodes share this index. */
+  /** The groups that a node should replicate. All nodes share this index. */
   List<Integer> assignedTo(Endpoint node, Assignment assignment) {
     Map<Endpoint, List<Integer>> index =
         indexes.computeIfAbsent(assignment, any -> new HashMap<>());
     if (index.isEmpty()) {
       for (int group = 0; group < assignment.replicas().size(); group++) {
-        for (Endpoint holder : assignment.of(group)) {
-          index.computeIfAbsent(holder, any -> new ArrayList<>()).add(group);
+        for (Endpoint replicaNode : assignment.of(group)) {
+          index.computeIfAbsent(replicaNode, any -> new ArrayList<>()).add(group);
         }
       }
     }
@@ -601,13 +601,13 @@ final class ClusterSimulation {
   /** Aims a fault at the replicas of a group that are all about to leave it. */
   private void silenceLeavingGroup(SimulatedNode controller) {
     for (ClusterMap.Group group : checker.groups()) {
-      List<SimulatedNode> holders =
+      List<SimulatedNode> replicaNodes =
           nodes.stream().filter(node -> node.replica(group).isPresent()).toList();
-      if (!holders.isEmpty()
-          && !holders.contains(controller)
-          && removing.containsKey(holders.get(0).address)
+      if (!replicaNodes.isEmpty()
+          && !replicaNodes.contains(controller)
+          && removing.containsKey(replicaNodes.get(0).address)
           && fails(2)) {
-        holders.forEach(this::isolate);
+        replicaNodes.forEach(this::isolate);
       }
     }
   }
@@ -615,7 +615,7 @@ final class ClusterSimulation {
   /** Follows the advice that Herald gives. */
   private void operate() {
     for (SimulatedNode node : List.copyOf(hosts.values())) {
-      if (node.disk.identity.rejection().isPresent()) {
+      if (node.disk.identity.removalReason().isPresent()) {
         shutDown(node.address);
         count("rejection");
       } else if (node.identity.cluster().filter(own -> !own.id().equals(clusterId)).isPresent()) {
@@ -882,20 +882,21 @@ final class ClusterSimulation {
   }
 
   private boolean isPlaced(ClusterMap.Group group, List<Endpoint> assigned) {
-    List<RaftMember> holders =
+    List<RaftMember> replicaNodes =
         nodes.stream()
             .filter(node -> node.replica(group).isPresent())
             .map(SimulatedNode::self)
             .toList();
-    return (holders.size() == Placement.REPLICATION_FACTOR
+    return (replicaNodes.size() == Placement.REPLICATION_FACTOR
             || (group.number() == KeySpace.METADATA
-                && holders.size() == Placement.METADATA_VOTERS_MAX))
-        && holders.stream()
+                && replicaNodes.size() == Placement.METADATA_VOTERS_MAX))
+        && replicaNodes.stream()
             .map(RaftMember::node)
             .collect(Collectors.toSet())
             .equals(Set.copyOf(assigned))
         && leader(group)
-            .filter(own -> own.isStable() && Set.copyOf(own.members()).equals(Set.copyOf(holders)))
+            .filter(
+                own -> own.isStable() && Set.copyOf(own.members()).equals(Set.copyOf(replicaNodes)))
             .isPresent();
   }
 

@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -19,7 +20,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class ClusterSimulationTest {
   private static final long SEED = Long.getLong("seed", 0);
   private static final int CLUSTERS =
-      Integer.getInteger("herald.simulated-clusters", Volume.of(20, 2000));
+      Integer.getInteger("herald.simulated-clusters", Volume.of(3, 20, 2000));
   private static final int FAULTY_TICKS = 150;
   private static final int SETTLING_TICKS = 200;
   private static final int NODES = Volume.of(51, 100);
@@ -32,6 +33,9 @@ class ClusterSimulationTest {
       run(seed, Set.of()).forEach((what, count) -> completed.merge(what, count, Integer::sum));
     }
     System.out.printf("%s in %d clusters%n", completed, CLUSTERS);
+    if (Volume.isReduced()) {
+      return; // a few clusters do not reach every operation
+    }
     assertThat(completed)
         .containsKeys(
             "detach",
@@ -67,6 +71,7 @@ class ClusterSimulationTest {
    */
   @ParameterizedTest
   @EnumSource(Fault.class)
+  @Tag("long")
   void theSimulationFailsWithoutEachSafeguard(Fault fault) {
     for (long seed = fault.seed; seed < fault.seed + 2000; seed++) {
       try {
@@ -83,6 +88,7 @@ class ClusterSimulationTest {
   }
 
   @Test
+  @Tag("long")
   void aClusterGrowsToManyNodesInThreeZonesAndRepairsItself() {
     System.out.println("-Dseed=" + SEED);
     ClusterSimulation cluster = ClusterSimulation.large(SEED, DATA_GROUPS);

@@ -53,7 +53,7 @@ class KeySpaceTest {
         }
       }
       assertThat(moves).containsExactly(List.of(before.nextToSplit(), child));
-      assertThat(Arrays.stream(groups(before.at(40), 0, 100)).map(before::holderOf).toArray())
+      assertThat(Arrays.stream(groups(before.at(40), 0, 100)).map(before::selfOrAncestor).toArray())
           .isEqualTo(groups(before, 0, 100));
     }
   }

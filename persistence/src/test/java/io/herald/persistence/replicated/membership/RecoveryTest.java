@@ -106,7 +106,7 @@ class RecoveryTest {
     assertThatThrownBy(() -> recover(1)).hasMessageContaining("nothing to recover");
     cluster.lose(3);
     assertThatThrownBy(() -> recover(1)).hasMessageContaining("no response from " + node(3));
-    assertThatThrownBy(() -> recover(1, 2, 3)).hasMessageContaining("but responding: " + node(2));
+    assertThatThrownBy(() -> recover(1, 2, 3)).hasMessageContaining("still responding: " + node(2));
     assertThatThrownBy(() -> recover(1, 3, 9)).hasMessageContaining("not a member: " + node(9));
   }
 

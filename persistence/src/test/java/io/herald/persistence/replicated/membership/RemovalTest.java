@@ -79,7 +79,7 @@ class RemovalTest {
     assertThat(remove(cluster, 1)).isEqualTo(4);
     assertThat(cluster.settle()).isEqualTo(3);
     assertThat(remove(cluster, 1)).isZero();
-    assertThat(cluster.identity(member(1)).rejection()).isPresent();
+    assertThat(cluster.identity(member(1)).removalReason()).isPresent();
     assertThatThrownBy(() -> remove(cluster, 9)).hasMessageContaining("is not a member");
   }
 
@@ -126,7 +126,7 @@ class RemovalTest {
   }
 
   @Test
-  void theRemainingNodesMustHoldAllReplicas() {
+  void theRemainingNodesMustStoreAllReplicas() {
     var cluster = new SurveyedCluster("-".repeat(13));
     IntStream.range(0, 9).forEach(number -> assertThat(remove(cluster, number)).isPositive());
     assertThatThrownBy(() -> remove(cluster, 9)).hasMessageContaining("are too few");

@@ -235,7 +235,7 @@ final class SimulatedNode {
     schedule = new PollSchedule();
     Collection<NodeStatus> answers = pollAll().values();
     persist(identity.learning(answers));
-    if (identity.rejection().isPresent()
+    if (identity.removalReason().isPresent()
         || (identity.cluster().isEmpty() && disk.hasData() && !enter())) {
       return;
     }
@@ -318,7 +318,7 @@ final class SimulatedNode {
   void tick() {
     if (identity.cluster().isEmpty() && !(enter() && survives())) {
       return;
-    } else if (identity.rejection().isPresent()
+    } else if (identity.removalReason().isPresent()
         || (disk.replicas.isEmpty()
             && status().cluster().isEmpty()
             && Admission.isGone(status, cluster.seeds(), pollAll()))) {

@@ -116,7 +116,7 @@ final class SimulationChecker {
 
   private void onWrite(ClusterMap.Group group, long term, Write write) {
     int key = write.key();
-    check(keys().groupOf(key) == group.number(), "a key has two owners", write);
+    check(keys().groupOf(key) == group.number(), "a key is in two groups", write);
     check(group.epoch(term) >= epochs[key], "the epoch of a key has decreased", write);
     checkData(key, write.before());
     epochs[key] = group.epoch(term);
@@ -124,7 +124,7 @@ final class SimulationChecker {
     writes++;
   }
 
-  /** Checks the data with which a key's owner works. */
+  /** Checks the data with which a key's leader works. */
   void checkData(int key, Log found) {
     Integer oldest = announced.remove(key);
     if (oldest != null) {

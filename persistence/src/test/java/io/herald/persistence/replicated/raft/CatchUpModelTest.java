@@ -54,7 +54,7 @@ class CatchUpModelTest {
 
   @Test
   void aFollowerConvergesWhereverItsCatchUpsAreInterrupted() throws IOException {
-    for (int round = 0; round < Volume.of(50, 5000); round++) {
+    for (int round = 0; round < Volume.of(10, 50, 5000); round++) {
       do {
         commit(random.nextInt(30));
         compressAny(leader);

@@ -3,13 +3,14 @@ package io.herald.persistence.replicated.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
+import io.herald.cluster.runtime.Timeouts;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class ProposalQueueTest {
-  private static final long EXPIRED = ProposalQueue.EXPIRY.toNanos() + 1;
+  private static final long EXPIRED = Timeouts.RAFT_COMMIT.toNanos() + 1;
 
   private final ProposalQueue queue = new ProposalQueue(0, 1000);
 
@@ -53,7 +54,7 @@ class ProposalQueueTest {
   }
 
   @Test
-  void changesFailWithTheOwnershipButAreAwaitedUntilTheTermEnds() {
+  void changesFailWithTheLeadershipButAreAwaitedUntilTheTermEnds() {
     CompletableFuture<Done> sent = add(50);
     assertThat(queue.next()).isNotNull();
     CompletableFuture<Done> queued = add(50);

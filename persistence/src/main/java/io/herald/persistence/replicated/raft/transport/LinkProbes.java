@@ -1,8 +1,6 @@
 package io.herald.persistence.replicated.raft.transport;
 
-import static io.herald.persistence.replicated.raft.transport.RaftConnections.LONG_TIMEOUT;
-import static io.herald.persistence.replicated.raft.transport.RaftConnections.RESPONSE_TIMEOUT;
-
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.Latencies;
@@ -45,7 +43,7 @@ public final class LinkProbes {
   static final int ROUTINE_ROUNDS = 10;
 
   /**
-   * A full-size probe counts as lost once this many small probes have overtaken it and {@code
+   * A full-size probe counts as lost once this many later, small probes have returned and {@code
    * LOST_AFTER_MILLIS} have passed.
    */
   static final int OVERTAKEN_MAX = 12;
@@ -70,11 +68,12 @@ public final class LinkProbes {
   /** What a node asks the other nodes to measure, in ascending order of cost. */
   public enum Request {
     NOTHING,
-    /** Their current round-trip times. */
+    /** Measure round-trip times now, without extra load. */
     ROUND_TRIPS,
     /**
-     * Their round-trip times under load. This makes the comparison fair if the requesting node's
-     * links are slow only because of a leader's traffic.
+     * Measure round-trip times with large probes. A leader's links may be slow only because they
+     * carry its Raft traffic, so the other nodes' links must also be under load for a fair
+     * comparison.
      */
     LOADED_ROUND_TRIPS
   }
@@ -84,9 +83,7 @@ public final class LinkProbes {
 
   private record Echo(Latencies latencies, String padding) {}
 
-  /**
-   * A peer's latest round-trip times in milliseconds, newest first, and the latencies it reported.
-   */
+  /** Recent round-trip times to a peer in ms, newest first, and the latencies that it reported. */
   private record Measurement(List<Long> samples, Latencies latencies) {
     Measurement then(Measurement next) {
       var all = Stream.concat(next.samples.stream(), samples.stream());
@@ -125,12 +122,11 @@ public final class LinkProbes {
     return letters.toString();
   }
 
-  /** Sets this node's {@link Latencies#fsyncMillis}. */
   public void reportFsync(long millis) {
     fsyncMillis = millis;
   }
 
-  /** The latencies of this node, and of the nodes that answered their last probe. */
+  /** The latencies of this node, and of each peer that has answered the latest probe sent to it. */
   public Map<Endpoint, Latencies> reports(Endpoint self) {
     Map<Endpoint, Latencies> all = new HashMap<>();
     measurements.forEach((node, last) -> all.put(node, last.latencies()));
@@ -178,8 +174,8 @@ public final class LinkProbes {
   }
 
   /**
-   * The size of the next probe, in bytes. The node that requested a measurement under load sends
-   * smaller probes than its peers, because its probes compete with its own Raft entries.
+   * The size of the next probe, in bytes. A node that requests a measurement under load sends
+   * smaller probes than its peers, because Raft traffic already puts load on its links.
    */
   private int probeBytes(Endpoint node, Request own, Map<Endpoint, Request> received) {
     if (received.containsValue(Request.LOADED_ROUND_TRIPS) && !received.containsKey(node)) {
@@ -214,7 +210,8 @@ public final class LinkProbes {
           return !isLost.get();
         };
     try {
-      byte[] echo = connections.call(node, Kind.PROBE, request, LONG_TIMEOUT, isWorthWaiting);
+      byte[] echo =
+          connections.call(node, Kind.PROBE, request, Timeouts.RAFT_SLOW_CALL, isWorthWaiting);
       var roundTrip = List.of(millisSince(begun));
       if (connections.cutLinks().remove(node)) {
         LOG.info("The link to {} carries large packets again", node);
@@ -224,7 +221,7 @@ public final class LinkProbes {
       Measurement former = measurements.get(node);
       if (isLost.get() && probe.padding().length() == packetBytes) {
         cut(node);
-      } else if (isLost.get() && former != null) { // a load probe may just be slow
+      } else if (isLost.get() && former != null) { // a large probe may just be slow
         return new Measurement(List.of(millisSince(begun)), former.latencies());
       }
       throw failure;
@@ -234,9 +231,9 @@ public final class LinkProbes {
   private void cut(Endpoint node) {
     if (connections.cutLinks().add(node)) {
       LOG.warn(
-          "The link to {} carries small packets, but loses those of {} bytes. Herald treats it as"
-              + " cut until they arrive again. Check the MTU of both machines and of the network"
-              + " between them",
+          "The link to {} carries small packets, but loses those of {} bytes."
+              + " Herald treats it as cut until they arrive again."
+              + " Check the MTU of both machines and of the network between them",
           node,
           packetBytes);
     }
@@ -249,7 +246,7 @@ public final class LinkProbes {
   private boolean answersSmallProbe(Endpoint node) {
     try {
       var unused =
-          connections.call(node, Kind.PROBE, BytesValue.getDefaultInstance(), RESPONSE_TIMEOUT);
+          connections.call(node, Kind.PROBE, BytesValue.getDefaultInstance(), Timeouts.RAFT_CALL);
       return true;
     } catch (IOException silent) {
       return false;

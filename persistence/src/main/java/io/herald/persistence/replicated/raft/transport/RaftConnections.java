@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft.transport;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -63,25 +64,13 @@ import org.slf4j.LoggerFactory;
 public final class RaftConnections implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(RaftConnections.class);
 
-  /** The timeout for calls that neither transfer much data nor wait for a slow disk. */
-  static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(3);
-
-  /** The timeout for calls that may transfer much data or wait for a slow disk. */
-  static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
-
-  /**
-   * The connect timeout, which allows one SYN retransmission. After that, a new attempt is faster
-   * than waiting for the next retransmission.
-   */
+  /** Allows one SYN retransmission. After that, a new attempt is faster than waiting longer. */
   private static final Duration CONNECT_LIMIT = Duration.ofMillis(1500);
 
   private static final Duration HANDSHAKE_LIMIT = Duration.ofSeconds(10);
   private static final Duration IDLE_LIMIT = Duration.ofMinutes(2);
 
-  /**
-   * The port is open to unauthenticated peers. Above this many pending handshakes, the oldest is
-   * aborted.
-   */
+  /** Limits pending handshakes, because anyone can connect. At the limit, the oldest is aborted. */
   static final int HANDSHAKES_MAX = 64;
 
   private static final int KEEPALIVE_SECONDS = 1;
@@ -164,10 +153,8 @@ public final class RaftConnections implements AutoCloseable {
   private volatile ServerSocketChannel listener; // null until this node starts listening
 
   /**
-   * Creates an instance that can make outgoing calls immediately.
-   *
-   * @param self this node's cluster address, like all addresses here
-   * @param tick how often timeouts are checked
+   * Creates an instance that can make outgoing calls immediately. This class identifies nodes by
+   * their cluster addresses. It checks for timeouts once per {@code tick}.
    */
   public RaftConnections(Endpoint self, Optional<RaftTls> tls, Duration tick) {
     this.self = self;
@@ -196,7 +183,7 @@ public final class RaftConnections implements AutoCloseable {
       Connection connection;
       try {
         connection = old == null ? connect(node, call) : old;
-      } catch (IOException failure) { // callers in Ratis depend on the exception type
+      } catch (IOException failure) { // not wrapped, because Ratis checks the exception type
         misdirected.remove(node);
         throw failure;
       }
@@ -221,19 +208,25 @@ public final class RaftConnections implements AutoCloseable {
         }
         throw new IOException(node + " is not responding", failure);
       }
-      if (answer.kind() == WRONG_NODE) {
-        throw onWrongNode(node, connection, answer);
-      }
-      misdirected.remove(node);
-      refusing.remove(node);
-      connection.call = null;
-      connection.endAfter(IDLE_LIMIT);
-      unused.addFirst(connection);
-      if (answer.kind() != ANSWERED) {
-        throw new IOException(StringValue.parseFrom(answer.message()).getValue());
-      }
-      return answer.decompressed();
+      return onAnswer(node, connection, answer, unused);
     }
+  }
+
+  private byte[] onAnswer(
+      Endpoint node, Connection connection, Frame answer, Deque<Connection> pool)
+      throws IOException {
+    if (answer.kind() == WRONG_NODE) {
+      throw onWrongNode(node, connection, answer);
+    }
+    misdirected.remove(node);
+    refusing.remove(node);
+    connection.call = null;
+    connection.endAfter(IDLE_LIMIT);
+    pool.addFirst(connection);
+    if (answer.kind() != ANSWERED) {
+      throw new IOException(StringValue.parseFrom(answer.message()).getValue());
+    }
+    return answer.decompressed();
   }
 
   private void checkLink(Endpoint node, Kind kind) throws IOException {
@@ -269,7 +262,6 @@ public final class RaftConnections implements AutoCloseable {
     return threads;
   }
 
-  /** Runs calls on another thread. */
   public <T> CompletableFuture<T> async(Blocking<T> calls) {
     try {
       return CompletableFuture.supplyAsync(
@@ -313,10 +305,7 @@ public final class RaftConnections implements AutoCloseable {
     return false;
   }
 
-  /**
-   * The nodes whose links lose large packets, so that all calls except probes are rejected. {@link
-   * LinkProbes} changes this set.
-   */
+  /** The nodes whose links drop large packets. All calls to these nodes fail, except probes. */
   Set<Endpoint> cutLinks() {
     return cutLinks;
   }
@@ -424,7 +413,9 @@ public final class RaftConnections implements AutoCloseable {
   private void answerNext(Connection connection, Endpoint caller, Service service)
       throws IOException {
     connection.endAfter(
-        IDLE_LIMIT.plus(LONG_TIMEOUT.multipliedBy(2))); // normally closed by the caller
+        IDLE_LIMIT.plus(
+            Timeouts.RAFT_SLOW_CALL.multipliedBy(
+                2))); // the client normally closes an idle connection first
     Frame request = connection.read(messageBytesMax);
     int outcome = ANSWERED;
     MessageLite answer;
@@ -481,10 +472,7 @@ public final class RaftConnections implements AutoCloseable {
     incoming.forEach(Connection::close);
   }
 
-  /**
-   * Closes all connections. Does not interrupt threads, because an interrupt would close the files
-   * they are reading.
-   */
+  /** Closes all connections. Does not interrupt threads, because an interrupt can close a file. */
   @Override
   public void close() throws IOException {
     stopListening();
@@ -517,9 +505,9 @@ public final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Turns TCP keepalives on or off. Without them, a call would wait for its full timeout if a
-     * firewall reset only the peer's end. An idle connection does not need them, because its next
-     * call fails.
+     * Turns TCP keepalives on or off. If a firewall resets only the peer's end of the connection,
+     * keepalives make a pending call fail before its timeout. An idle connection does not need
+     * them, because its next call detects the reset.
      */
     void keepAlive(boolean isOn) {
       try {
@@ -547,10 +535,7 @@ public final class RaftConnections implements AutoCloseable {
       out.flush();
     }
 
-    /**
-     * Writes a response, compressed if it is large. Large requests contain compressed entries
-     * already.
-     */
+    /** Writes a response, and compresses it if it is large. */
     void respond(int outcome, MessageLite message) throws IOException {
       if (outcome != ANSWERED || !Lz4.isCandidate(message.getSerializedSize())) {
         write(outcome, message);

@@ -1,8 +1,6 @@
 package io.herald.persistence.replicated.raft.transport;
 
-import static io.herald.persistence.replicated.raft.transport.RaftConnections.LONG_TIMEOUT;
-import static io.herald.persistence.replicated.raft.transport.RaftConnections.RESPONSE_TIMEOUT;
-
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -79,16 +77,14 @@ public final class RaftTransport
   private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
       new ConcurrentHashMap<>();
   private final Map<List<?>, Object> readLocks = new ConcurrentHashMap<>();
-  private final IncomingRequests incoming = new IncomingRequests(RESPONSE_TIMEOUT, LONG_TIMEOUT);
+  private final IncomingRequests incoming =
+      new IncomingRequests(Timeouts.RAFT_CALL, Timeouts.RAFT_SLOW_CALL);
   private final LinkProbes probes;
-  private final Set<Endpoint> suspects = ConcurrentHashMap.newKeySet(); // nodes in a crash check
+  // The nodes that are being checked for a crash.
+  private final Set<Endpoint> suspects = ConcurrentHashMap.newKeySet();
   private volatile RaftServer server;
 
-  /**
-   * The transport is inactive until Ratis starts it.
-   *
-   * @param service handles the requests of {@link StatusExchange}
-   */
+  /** Creates a transport that is inactive until Ratis starts it. */
   public RaftTransport(
       Endpoint listen, RaftConnections connections, StatusExchange.Service service) {
     this.listen = listen;
@@ -159,9 +155,7 @@ public final class RaftTransport
         });
   }
 
-  /**
-   * If a node's process has died, sends a {@link Nomination} for each group that it was leading.
-   */
+  /** If a node's process has died, starts an election in each group that it was leading. */
   private void checkForCrash(Endpoint node) {
     if (!suspects.add(node)) { // a crash closes many connections at once
       return;
@@ -264,7 +258,7 @@ public final class RaftTransport
     try {
       Endpoint node = node(request.getServerRequest());
       return AppendEntriesReplyProto.parseFrom(
-          connections.call(node, Kind.ENTRIES, request, LONG_TIMEOUT, isAlive));
+          connections.call(node, Kind.ENTRIES, request, Timeouts.RAFT_SLOW_CALL, isAlive));
     } catch (IOException e) {
       AppenderCalls.checkJoining(appender);
       throw new IOException(e); // a subclass such as SocketTimeoutException would end the appender
@@ -301,7 +295,7 @@ public final class RaftTransport
           : AppenderCalls.notifyOfSnapshot(appender, this::sendSnapshot);
     } catch (IOException e) {
       AppenderCalls.checkJoining(appender);
-      throw new IOException(e); // see appendEntries
+      throw new IOException(e); // Ratis stops the appender on some subclasses
     }
   }
 
@@ -312,8 +306,8 @@ public final class RaftTransport
   }
 
   /**
-   * Asks a follower to start an election, and returns a rejection instead of throwing if the call
-   * fails. After an immediate exception, Ratis sets no timeout on the leadership transfer, and this
+   * Asks a follower to start an election. If the call fails, returns a rejection instead of
+   * throwing. An exception would make Ratis skip the timeout of the leadership transfer, so this
    * leader would reject writes for the rest of its term.
    */
   @Override
@@ -329,7 +323,7 @@ public final class RaftTransport
   }
 
   private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {
-    return connections.call(node(to), kind, request, RESPONSE_TIMEOUT);
+    return connections.call(node(to), kind, request, Timeouts.RAFT_CALL);
   }
 
   @Override
@@ -352,7 +346,7 @@ public final class RaftTransport
         () -> {
           synchronized (readLocks.computeIfAbsent(leader, first -> new Object())) {
             nextReads.compute(
-                leader, (same, begun) -> null); // blocks until computeIfAbsent has returned
+                leader, (same, begun) -> null); // blocks until computeIfAbsent below is done
             return ReadIndexReplyProto.parseFrom(callLeader(to, Kind.READ_INDEX, request));
           }
         };
@@ -368,7 +362,7 @@ public final class RaftTransport
         node(to),
         kind,
         request,
-        RESPONSE_TIMEOUT,
+        Timeouts.RAFT_CALL,
         () -> leader.equals(own.getInfo().getLeaderId()));
   }
 
@@ -377,7 +371,9 @@ public final class RaftTransport
       RaftMember other, RaftClientRequest request, BooleanSupplier isWorthWaiting)
       throws IOException {
     MessageLite proto = ClientProtoUtils.toRaftClientRequestProto(request);
-    return reply(connections.call(other.node(), Kind.REQUEST, proto, LONG_TIMEOUT, isWorthWaiting));
+    return reply(
+        connections.call(
+            other.node(), Kind.REQUEST, proto, Timeouts.RAFT_SLOW_CALL, isWorthWaiting));
   }
 
   /**
@@ -388,10 +384,10 @@ public final class RaftTransport
       throws IOException {
     // Behind NAT, a node may be unable to reach its own advertised address.
     if (RaftPeers.id(leader).equals(server.getId())) {
-      return IncomingRequests.await(server.setConfigurationAsync(request), RESPONSE_TIMEOUT);
+      return IncomingRequests.await(server.setConfigurationAsync(request), Timeouts.RAFT_CALL);
     }
     MessageLite proto = ClientProtoUtils.toSetConfigurationRequestProto(request);
-    return reply(connections.call(leader.node(), Kind.MEMBERS, proto, RESPONSE_TIMEOUT));
+    return reply(connections.call(leader.node(), Kind.MEMBERS, proto, Timeouts.RAFT_CALL));
   }
 
   private static RaftClientReply reply(byte[] answer) throws IOException {
@@ -439,9 +435,9 @@ public final class RaftTransport
   private MessageLite readIndex(ReadIndexRequestProto request) throws IOException {
     var own = RatisInternals.forMembers(division(request.getServerRequest()));
     var read =
-        own.readIndexAsync(request).orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        own.readIndexAsync(request).orTimeout(Timeouts.RAFT_CALL.toMillis(), TimeUnit.MILLISECONDS);
     confirm(read, group(request.getServerRequest()));
-    return IncomingRequests.await(read, RESPONSE_TIMEOUT);
+    return IncomingRequests.await(read, Timeouts.RAFT_CALL);
   }
 
   /**
@@ -462,7 +458,7 @@ public final class RaftTransport
     return ClientProtoUtils.toRaftClientReplyProto(
         IncomingRequests.await(
             own.submitClientRequestAsync(ClientProtoUtils.toRaftClientRequest(request)),
-            RESPONSE_TIMEOUT));
+            Timeouts.RAFT_CALL));
   }
 
   private MessageLite change(SetConfigurationRequestProto request) throws IOException {
@@ -470,7 +466,7 @@ public final class RaftTransport
     return ClientProtoUtils.toRaftClientReplyProto(
         IncomingRequests.await(
             server.setConfigurationAsync(ClientProtoUtils.toSetConfigurationRequest(request)),
-            RESPONSE_TIMEOUT));
+            Timeouts.RAFT_CALL));
   }
 
   private Division division(RaftRpcRequestProto request) throws IOException {

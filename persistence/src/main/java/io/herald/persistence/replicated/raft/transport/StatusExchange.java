@@ -1,7 +1,6 @@
 package io.herald.persistence.replicated.raft.transport;
 
-import static io.herald.persistence.replicated.raft.transport.RaftConnections.RESPONSE_TIMEOUT;
-
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskStatus;
@@ -65,15 +64,14 @@ public final class StatusExchange {
    */
   public record Report(long version, Optional<DiskStatus> disk, Optional<NodeStatus> status) {}
 
-  /** The receiving side; may block. */
+  /** Handles requests from other nodes. Its methods may block. */
   public interface Service {
-    /** Returns the result of {@link StatusExchange#report}. */
     Report status(Poll poll) throws IOException;
 
-    /** Handles a JSON request of {@link #call}, possibly twice, and returns a record. */
+    /** Handles an operator's JSON request and returns a record. A request may arrive twice. */
     Object administer(ByteBuffer request) throws IOException;
 
-    /** Handles a JSON request of {@link StatusExchange#backup}, possibly twice. */
+    /** Handles a JSON request for part of a backup. A request may arrive twice. */
     ByteBuffer backup(ByteBuffer request) throws IOException;
   }
 
@@ -115,7 +113,6 @@ public final class StatusExchange {
     return BytesValue.parseFrom(message).getValue().asReadOnlyByteBuffer();
   }
 
-  /** See {@link RaftConnections#threads}. */
   public Executor threads() {
     return connections.threads();
   }
@@ -123,14 +120,13 @@ public final class StatusExchange {
   /** Sends an operator request to another node, and waits for up to 30 s. */
   public <T> T call(Endpoint node, Object request, Class<T> response) throws IOException {
     return Json.read(
-        decode(connections.call(node, Kind.ADMIN, encode(request), RaftConnections.LONG_TIMEOUT)),
+        decode(connections.call(node, Kind.ADMIN, encode(request), Timeouts.RAFT_SLOW_CALL)),
         response);
   }
 
   /** Requests part of a backup from another node, and waits for up to 30 s. */
   public ByteBuffer backup(Endpoint node, Object request) throws IOException {
-    return decode(
-        connections.call(node, Kind.BACKUP, encode(request), RaftConnections.LONG_TIMEOUT));
+    return decode(connections.call(node, Kind.BACKUP, encode(request), Timeouts.RAFT_SLOW_CALL));
   }
 
   /** Sends a {@link Poll}. Completes with empty if the node does not respond within 3 s. */
@@ -138,7 +134,7 @@ public final class StatusExchange {
       Endpoint node, String digest, boolean announces) {
     return connections
         .async(() -> fetch(node, digest, announces))
-        .orTimeout(RESPONSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+        .orTimeout(Timeouts.RAFT_CALL.toMillis(), TimeUnit.MILLISECONDS)
         .thenApply(Optional::of)
         .exceptionally(
             silent -> {
@@ -153,7 +149,7 @@ public final class StatusExchange {
     BytesValue poll = encode(new Poll(self, digest, announces, last == null ? 0 : last.version()));
     Report report =
         Json.read(
-            decode(connections.call(node, Kind.STATUS, poll, RESPONSE_TIMEOUT)), Report.class);
+            decode(connections.call(node, Kind.STATUS, poll, Timeouts.RAFT_CALL)), Report.class);
     if (report.status().isEmpty()) {
       return last.status().orElseThrow().withoutMap(report.disk());
     }
@@ -161,10 +157,7 @@ public final class StatusExchange {
     return report.status().get();
   }
 
-  /**
-   * Polls the given nodes and any other nodes that they report, because not every node is a seed.
-   * Omits those that do not respond.
-   */
+  /** Polls the given nodes, and all nodes that they know. Omits those that do not respond. */
   public Map<Endpoint, NodeStatus> pollTransitively(Collection<Endpoint> nodes) {
     Map<Endpoint, NodeStatus> answers = new HashMap<>();
     Set<Endpoint> asked = new HashSet<>();

@@ -21,13 +21,11 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.function.CheckedFunction;
 
 /**
- * What the default log appender of Ratis needs from a transport, beyond delivering its requests.
- * The appender alone decides which entries are sent, and Ratis decides what is committed.
+ * Helpers that a transport must call, besides sending requests, to work with the default log
+ * appender of Ratis. They do not affect which entries the appender sends or which Ratis commits.
  */
 public final class AppenderCalls {
-  /**
-   * The pause between snapshot requests. Without it, the appender would repeat them in a busy loop.
-   */
+  /** The pause between snapshot requests, which Ratis would otherwise repeat in a busy loop. */
   private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(50).toNanos();
 
   private static final Executor SOON = CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS);

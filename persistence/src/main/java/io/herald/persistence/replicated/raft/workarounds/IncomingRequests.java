@@ -97,10 +97,7 @@ public final class IncomingRequests {
     return runSerialized(own, () -> completedFuture(request.run()));
   }
 
-  /**
-   * Runs a group's requests one at a time. Each waits until the previous request has completed,
-   * even if that request's caller has timed out.
-   */
+  /** Runs a group's requests one at a time, even if the caller of an earlier one has timed out. */
   private <T> T runSerialized(Division own, Blocking<CompletableFuture<T>> step)
       throws IOException {
     Semaphore turn = turns.computeIfAbsent(own, first -> new Semaphore(1, true));

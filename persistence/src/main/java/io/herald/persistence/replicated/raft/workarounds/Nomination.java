@@ -11,15 +11,15 @@ import org.apache.ratis.server.protocol.TermIndex;
 
 /**
  * Starts an election as soon as a leader has crashed, instead of after one to two election
- * timeouts. An election that is requested from Ratis skips the pre-vote, so a nomination takes the
- * pre-vote's place:
+ * timeouts. Ratis skips the pre-vote for an explicitly requested election, so these steps replace
+ * the pre-vote:
  *
  * <ol>
- *   <li>A follower finds that the leader's port refuses connections, and sends its last log entry
- *       to the other follower.
- *   <li>The other follower checks the port too. The two are then a majority of their group.
- *   <li>Ratis starts an election on the other follower, unless that follower's log is behind or the
- *       leader's term has ended. Ratis still decides every vote.
+ *   <li>A follower finds that the leader's port is closed. It nominates the other follower by
+ *       sending it the term and index of its own last log entry.
+ *   <li>The nominee checks the port too. A majority of the group has now seen the crash.
+ *   <li>Ratis starts an election on the nominee, unless the nominee's log is behind or the leader's
+ *       term has ended. Ratis still decides every vote.
  * </ol>
  */
 public final class Nomination {
@@ -29,10 +29,8 @@ public final class Nomination {
   private Nomination() {}
 
   /**
-   * Builds the request that asks the other follower to start an election. No other request may
-   * change the group's log concurrently.
-   *
-   * @return empty unless this replica follows {@code leader} in a group of three
+   * Builds the request that asks the other follower to start an election; empty unless this replica
+   * follows {@code leader} in a group of three. The group's log must not change concurrently.
    */
   public static Optional<StartLeaderElectionRequestProto> of(Division own, RaftPeerId leader) {
     List<RaftPeerId> members =
@@ -54,8 +52,8 @@ public final class Nomination {
   }
 
   /**
-   * Whether this replica's log reaches the entry that a nomination requires. Ratis checks this too,
-   * but logs a warning if the check fails.
+   * Whether this replica's log reaches the entry that the nomination requires of a candidate. Ratis
+   * checks this too, but would log a warning if the check failed.
    */
   public static boolean qualifies(Division own, StartLeaderElectionRequestProto nomination) {
     TermIndex last = own.getRaftLog().getLastEntryTermIndex();
@@ -63,8 +61,9 @@ public final class Nomination {
   }
 
   /**
-   * The entry that the nominee's log must reach. Both followers nominate each other, and two
-   * candidates would split the vote. If their logs are equal, only the higher ID qualifies.
+   * The entry that the nominee's log must reach for it to become a candidate. The two followers
+   * nominate each other, but two candidates would split the vote. If their logs are equal, only the
+   * follower with the higher ID therefore qualifies.
    */
   static TermIndex required(TermIndex last, RaftPeerId self, RaftPeerId nominee) {
     boolean winsTie = self.toString().compareTo(nominee.toString()) > 0;

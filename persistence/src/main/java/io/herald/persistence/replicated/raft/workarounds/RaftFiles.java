@@ -63,7 +63,7 @@ public final class RaftFiles implements StateMachine.DataApi {
   private final Names names;
   private final FileInfo placeholder;
   private Optional<Path> open =
-      Optional.empty(); // segment whose directory entry is durable; writer thread only
+      Optional.empty(); // the segment with a durable directory entry; writer thread only
 
   public RaftFiles(Path group, Names names) {
     this.directory = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
@@ -154,15 +154,9 @@ public final class RaftFiles implements StateMachine.DataApi {
     return segments(group).isEmpty();
   }
 
-  /**
-   * A segment file of the Raft log.
-   *
-   * @param last its last entry; {@link Long#MAX_VALUE} while it is being written
-   */
+  /** A segment file of the Raft log; {@code last} is {@link Long#MAX_VALUE} while it is open. */
   private record Segment(Path file, long first, long last) {
-    /**
-     * Parses names like {@code log_1-17} or {@code log_inprogress_18}; empty for any other name.
-     */
+    /** Parses names like {@code log_1-17} or {@code log_inprogress_18}; empty for other names. */
     static Stream<Segment> of(Path file) {
       Matcher name = NAME.matcher(file.getFileName().toString());
       return name.matches()
@@ -211,7 +205,8 @@ public final class RaftFiles implements StateMachine.DataApi {
    * undone.
    *
    * @param durable the index of the last entry known to have been fsynced
-   * @param isFromCatchUp whether a catch-up reached that index, so that the log may end before it
+   * @param isFromCatchUp whether the replica reached {@code durable} by copying data from another
+   *     replica. In that case, its log may end before that index
    * @param entries receives the index and bytes of each readable entry
    * @return the index of the last entry; −1 if there has never been one
    * @throws DamagedException if an entry that other members may rely on is missing. A torn tail
@@ -268,7 +263,7 @@ public final class RaftFiles implements StateMachine.DataApi {
         end = bytes.position();
       }
       for (int tag = end; tag < bytes.limit(); tag++) {
-        if (bytes.get(tag) == TERM_TAG) { // cheaper than a checksum at every position
+        if (bytes.get(tag) == TERM_TAG) { // avoids computing a checksum at every position
           for (int begin = Math.max(end, tag - LENGTH_BYTES_MAX); begin < tag; begin++) {
             if (entry(bytes.position(begin)) != null) {
               throw new DamagedException(group, next);
@@ -393,10 +388,7 @@ public final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  /**
-   * Atomically deletes a directory tree, if it exists. Ratis cannot start from a partially deleted
-   * directory.
-   */
+  /** Deletes a directory tree atomically, because Ratis cannot start from a partly deleted one. */
   public static void deleteAll(Path directory) throws IOException {
     Path gone = directory.resolveSibling(directory.getFileName() + ".gone");
     PrivateDirectory.delete(gone); // left over from an earlier run
@@ -412,8 +404,8 @@ public final class RaftFiles implements StateMachine.DataApi {
   }
 
   /**
-   * Backs up the vote and returns true if it is intact. Synchronized, because a node may vote for
-   * another node just as it becomes leader.
+   * Backs up the vote file if it is intact, and returns whether it was. Synchronized, because this
+   * node may be voting for another node at the same moment that it becomes leader.
    */
   private static synchronized boolean keepVote(Path current) throws IOException {
     Optional<String> vote = intactVote(current);

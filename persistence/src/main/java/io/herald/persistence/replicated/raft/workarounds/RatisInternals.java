@@ -23,9 +23,7 @@ public final class RatisInternals {
 
   private RatisInternals() {}
 
-  /**
-   * Runs client requests on the calling thread, whereas the Ratis server would use a thread pool.
-   */
+  /** Runs client requests on the calling thread, whereas the Ratis server uses a thread pool. */
   public static RaftClientAsynchronousProtocol forClients(Division own) {
     return (RaftClientAsynchronousProtocol) own;
   }
@@ -51,8 +49,8 @@ public final class RatisInternals {
 
   /**
    * Makes a follower accept entries after it has fetched a snapshot. Ratis rejects them until the
-   * leader sends another notification, which a new leader may never do, so this node sends one to
-   * itself. Does nothing while there is no leader.
+   * leader sends another install-snapshot request, which a new leader may never do, so this node
+   * sends one to itself. Does nothing while there is no leader.
    */
   public static void resumeAfter(Division own, TermIndex snapshot) throws IOException {
     long term = own.getInfo().getCurrentTerm(); // read first, so it is at most the leader's term

@@ -42,8 +42,8 @@ final class VoteHandler {
       return ratis.requestVote(request);
     }
     if (own.getInfo().getLifeCycleState() == LifeCycle.State.STARTING) {
-      // Answer a pre-vote without starting the replica, unless its own configuration lists it.
-      // A listed replica must start now, because it may be the only viable candidate.
+      // A joining replica normally answers a pre-vote without starting. But if it is already
+      // a member in its own configuration, start it: it may be the only viable candidate.
       if (request.getPreVote() && !isListed(own.getRaftConf().getCurrentPeers(), own.getId())) {
         return preVote(own, last, request);
       }

@@ -1,5 +1,2 @@
-/**
- * Workarounds for defects and gaps in Ratis. Each is described in
- * docs/reference/library-workarounds.md.
- */
+/** Workarounds for defects and gaps in Ratis; see docs/reference/library-workarounds.md. */
 package io.herald.persistence.replicated.raft.workarounds;

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.raft.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.raft.transport.LinkProbes.Request;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
@@ -65,7 +66,7 @@ class LinkProbesTest {
   }
 
   private byte[] heartbeat() throws IOException {
-    return own.call(other, Kind.HEARTBEAT, StringValue.of(""), RaftConnections.LONG_TIMEOUT);
+    return own.call(other, Kind.HEARTBEAT, StringValue.of(""), Timeouts.RAFT_SLOW_CALL);
   }
 
   @Test

@@ -31,6 +31,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RaftConnectionsTest {
@@ -135,6 +136,7 @@ class RaftConnectionsTest {
 
   /** The request exceeds the socket buffers, so the caller blocks in a write. */
   @Test
+  @Tag("long")
   void aNodeThatReadsNothingDoesNotBlockACallerForever() throws Exception {
     RaftConnections caller = start(first);
     opened.add(new ServerSocket(second.port() + 1));
@@ -164,6 +166,7 @@ class RaftConnectionsTest {
 
   /** A suspended leader accepts connections. */
   @Test
+  @Tag("long")
   void aCallCanBeAbortedDuringItsHandshake() throws Exception {
     RaftConnections caller = start(first, Optional.of(tls(new AtomicInteger())));
     opened.add(new ServerSocket(second.port() + 1));
@@ -213,7 +216,7 @@ class RaftConnectionsTest {
             return new X509Certificate[0];
           }
         };
-    return new RaftTls(keys.getKeyManagers()[0], anybody, refused -> {});
+    return new RaftTls(keys.getKeyManagers()[0], anybody, failure -> {});
   }
 
   @Test

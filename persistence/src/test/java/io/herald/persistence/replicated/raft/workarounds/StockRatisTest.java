@@ -57,6 +57,7 @@ import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.util.ProtoUtils;
 import org.apache.ratis.util.TimeDuration;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -67,6 +68,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * whether its workaround can go (docs/reference/library-workarounds.md).
  */
 @Execution(ExecutionMode.CONCURRENT) // Ratis takes a second to close
+@Tag("long")
 class StockRatisTest {
   private static final TimeDuration NEVER = TimeDuration.valueOf(1, TimeUnit.HOURS);
   private static final TimeDuration SOON = TimeDuration.valueOf(50, TimeUnit.MILLISECONDS);

@@ -10,10 +10,9 @@ import java.util.Map;
 /**
  * The publishers that have sent the most to a topic in the last 10 to 20 seconds. The table is
  * bounded: a new publisher replaces the quietest one and inherits its rank (the Space-Saving
- * algorithm). A publisher with a substantial share of the traffic therefore stays in it, however
- * many others there are. Rates are never overstated.
+ * algorithm), so a heavy publisher stays in it however many others there are.
  */
-public final class LoudestPublishers {
+public final class BusiestPublishers {
   /** The maximum number of publishers tracked per topic on each node. */
   static final int SIZE_MAX = 32;
 
@@ -29,21 +28,20 @@ public final class LoudestPublishers {
    * @param address the address of its latest connection
    * @param limited whether it has exceeded the topic's limit
    */
-  public record Loud(
+  public record PublisherRate(
       String publisher,
       String address,
       double messagesPerSecond,
       double bytesPerSecond,
       boolean limited) {
-    /** The highest message rate first. */
-    public static final Comparator<Loud> ORDER =
-        Comparator.comparingDouble(Loud::messagesPerSecond)
+    public static final Comparator<PublisherRate> ORDER =
+        Comparator.comparingDouble(PublisherRate::messagesPerSecond)
             .reversed()
-            .thenComparing(Loud::publisher);
+            .thenComparing(PublisherRate::publisher);
 
     /** Adds the same publisher's rates on another node. */
-    public Loud plus(Loud other) {
-      return new Loud(
+    public PublisherRate plus(PublisherRate other) {
+      return new PublisherRate(
           publisher,
           address,
           messagesPerSecond + other.messagesPerSecond,
@@ -52,9 +50,7 @@ public final class LoudestPublishers {
     }
   }
 
-  /**
-   * The counts of one publisher in the current window. The "all" fields add the previous window.
-   */
+  /** A publisher's counts in the current window. The "all" fields include the previous window. */
   private static final class Entry {
     String address;
     long messages;
@@ -83,7 +79,7 @@ public final class LoudestPublishers {
   private long windowMillis; // when the current window began
   private long sinceMillis; // when the previous one began
 
-  LoudestPublishers(HeapBudget budget) {
+  BusiestPublishers(HeapBudget budget) {
     this.budget = budget;
   }
 
@@ -111,7 +107,7 @@ public final class LoudestPublishers {
     Entry entry = entries.get(publisher);
     if (entry == null) {
       entry = new Entry();
-      if (entries.size() < 2) { // track two even without budget, to still detect floods
+      if (entries.size() < 2) { // always track two publishers, even if memory is short
         budget.add(ENTRY_BYTES);
       } else if (entries.size() == SIZE_MAX || !budget.tryTake(ENTRY_BYTES)) {
         Entry replaced = entries.remove(quietest());
@@ -134,7 +130,7 @@ public final class LoudestPublishers {
     return quietest.getKey();
   }
 
-  /** Starts a new window if it is time to, and removes the publishers that have stopped. */
+  /** Starts a new window if the current one has ended, and removes inactive publishers. */
   void sweep(long now) {
     if (now - windowMillis >= 2 * WINDOW_MILLIS) {
       clear();
@@ -153,18 +149,17 @@ public final class LoudestPublishers {
     entries.clear();
   }
 
-  /** The publishers, with the highest message rate first. */
-  List<Loud> list(long now) {
+  List<PublisherRate> list(long now) {
     sweep(now);
     double seconds = Math.max(1, (now - sinceMillis) / 1000.0);
     return entries.entrySet().stream()
-        .map(each -> loud(each.getKey(), each.getValue(), seconds))
-        .sorted(Loud.ORDER)
+        .map(each -> rate(each.getKey(), each.getValue(), seconds))
+        .sorted(PublisherRate.ORDER)
         .toList();
   }
 
-  private static Loud loud(String publisher, Entry entry, double seconds) {
-    return new Loud(
+  private static PublisherRate rate(String publisher, Entry entry, double seconds) {
+    return new PublisherRate(
         publisher,
         entry.address,
         Math.round(100.0 * entry.allMessages / seconds) / 100.0,

@@ -9,12 +9,12 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Turns a node's HTTP error response into a message for the CLI user. The message includes the
- * node's address only if the error may be specific to that node, and the request path only if the
- * response itself gives no useful explanation.
+ * Turns a node's HTTP error response into a message for the CLI user. The message names the node
+ * only if the error may be specific to that node. It includes the request path only if the response
+ * gives no useful explanation.
  */
-final class Rejection {
-  private Rejection() {}
+final class ErrorResponse {
+  private ErrorResponse() {}
 
   static NodeException of(HostPort node, RequestTarget target, int status, byte[] body) {
     JsonNode json = json(body);
@@ -44,7 +44,7 @@ final class Rejection {
       boolean isAboutRequest = List.of(400, 404, 409, 413).contains(status);
       problem = isAboutRequest ? sentence : node + ": " + sentence;
     }
-    return NodeException.rejected(
+    return NodeException.ofResponse(
         status, code, problem + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")"));
   }
 
