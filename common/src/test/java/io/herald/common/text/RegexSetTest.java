@@ -32,7 +32,7 @@ class RegexSetTest {
     for (RegexSet.Limits limits : List.of(RegexSet.FROM_CLIENT, RegexSet.FROM_OPERATOR)) {
       assertThatThrownBy(() -> new RegexSet(limits).compile(regex))
           .isInstanceOf(PatternSyntaxException.class)
-          .hasMessageContaining("with (?i)");
+          .hasMessageContaining("(?i) supports only");
     }
   }
 

@@ -231,7 +231,7 @@ class PipeTest {
         };
     try (Pipe pipe = Pipe.start(system, new Some(0, "", 1500, requeued), List.of(), picky)) {
       Await.until("the good items are stored", () -> pipe.stats().stored() == 500);
-      assertThat(pipe.stats().rejected()).isEqualTo(1000);
+      assertThat(pipe.stats().failedAttempts()).isEqualTo(1000);
     }
   }
 
