@@ -138,7 +138,7 @@ final class CassandraNodeStore implements NodeStore {
 
   @Override
   public CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
-    return leases.join(system, broker);
+    return leases.join(broker);
   }
 
   private Optional<String> unhealthyBecause() {

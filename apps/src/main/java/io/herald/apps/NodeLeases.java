@@ -78,7 +78,7 @@ final class NodeLeases implements AutoCloseable {
     this.damper = damper;
   }
 
-  CompletionStage<Done> join(ActorSystem<?> system, LocalBroker broker) {
+  CompletionStage<Done> join(LocalBroker broker) {
     broker.stats().leases(() -> Optional.of(leadership.metrics()));
     CompletionStage<?> unused =
         formerEnded

@@ -22,27 +22,15 @@ import java.util.function.Supplier;
 /**
  * Sends requests to {@link Topics} for callers that are not actors. On a timeout, the error states
  * whether the request may still take effect.
+ *
+ * @param trouble supplies the node's current problem for error messages
  */
-final class TopicRequests {
-  private final ActorSystem<?> system;
-  private final ActorRef<TopicsProtocol.Command> topics;
-  private final Duration queryTimeout;
-  private final Duration changeTimeout;
-  private final Supplier<Optional<String>> trouble;
-
-  /** Creates the sender; {@code trouble} supplies the node's current problem for error messages. */
-  TopicRequests(
-      ActorSystem<?> system,
-      ActorRef<TopicsProtocol.Command> topics,
-      Duration queryTimeout,
-      Duration changeTimeout,
-      Supplier<Optional<String>> trouble) {
-    this.system = system;
-    this.topics = topics;
-    this.queryTimeout = queryTimeout;
-    this.changeTimeout = changeTimeout;
-    this.trouble = trouble;
-  }
+record TopicRequests(
+    ActorSystem<?> system,
+    ActorRef<TopicsProtocol.Command> topics,
+    Duration queryTimeout,
+    Duration changeTimeout,
+    Supplier<Optional<String>> trouble) {
 
   /** Like {@link #ask}, for a publish or a change. */
   <T> CompletionStage<T> change(

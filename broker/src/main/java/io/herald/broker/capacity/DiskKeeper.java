@@ -40,10 +40,11 @@ import org.slf4j.Logger;
  * oldest segments first and no more than necessary. When no partition can free space, the keeper
  * rejects publishes, unless the topics can fail over to replicas that have space.
  *
- * <p>The keeper first waits for compression to finish and for passivated partitions to start. After
- * evictions, it also waits for uploads. Publishes are delayed meanwhile, which throttles publishers
- * to the rate at which space is freed. After {@link Timeouts#SPACE_WAIT}, publishes may use the
- * reserve instead, and deletion starts when the reserve is exhausted.
+ * <p>Before it deletes anything, the keeper waits for compression to finish, for passivated
+ * partitions to start, and for uploads to the archive, which let it evict local copies. Publishes
+ * are delayed meanwhile, which throttles publishers to the rate at which space is freed. After
+ * {@link Timeouts#SPACE_WAIT}, publishes may use the reserve instead, and deletion starts when the
+ * reserve is exhausted.
  *
  * <pre>
  * IDLE ──space is low──► FREEING ──enough is free, or nothing more can be freed──► IDLE

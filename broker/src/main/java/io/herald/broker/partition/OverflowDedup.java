@@ -38,8 +38,8 @@ import java.util.Optional;
  * that the other has a new leader, it first confirms its own leadership with a write to the store.
  * A replaced leader thus never talks to the other partition's new leader.
  *
- * <p>Each partition stores only the keys of its own messages. An append counts against its
- * publisher's memory until the reply arrives. Not thread-safe.
+ * <p>Each partition stores keys only for its own messages. An append counts against its publisher's
+ * memory until the reply arrives. Not thread-safe.
  */
 final class OverflowDedup {
   /**

@@ -3,7 +3,6 @@ package io.herald.common.http;
 import io.herald.common.net.Dialer;
 import java.io.IOException;
 import java.net.HttpURLConnection;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.ProxySelector;
@@ -74,13 +73,12 @@ public final class UrlDialer {
   }
 
   /** The JDK connects the plain socket that this factory creates, and then has it add TLS. */
-  private static final class FixedAddress extends SSLSocketFactory {
+  private static final class FixedAddress extends ForwardingSocketFactory {
     private final InetSocketAddress address;
-    private final SSLSocketFactory tls;
 
     FixedAddress(InetSocketAddress address, SSLSocketFactory tls) {
+      super(tls);
       this.address = address;
-      this.tls = tls;
     }
 
     @Override
@@ -91,44 +89,6 @@ public final class UrlDialer {
           super.connect(address, timeoutMillis);
         }
       };
-    }
-
-    @Override
-    public Socket createSocket(Socket plain, String host, int port, boolean autoClose)
-        throws IOException {
-      return tls.createSocket(plain, host, port, autoClose);
-    }
-
-    @Override
-    public Socket createSocket(String host, int port) throws IOException {
-      return tls.createSocket(host, port);
-    }
-
-    @Override
-    public Socket createSocket(String host, int port, InetAddress local, int localPort)
-        throws IOException {
-      return tls.createSocket(host, port, local, localPort);
-    }
-
-    @Override
-    public Socket createSocket(InetAddress host, int port) throws IOException {
-      return tls.createSocket(host, port);
-    }
-
-    @Override
-    public Socket createSocket(InetAddress host, int port, InetAddress local, int localPort)
-        throws IOException {
-      return tls.createSocket(host, port, local, localPort);
-    }
-
-    @Override
-    public String[] getDefaultCipherSuites() {
-      return tls.getDefaultCipherSuites();
-    }
-
-    @Override
-    public String[] getSupportedCipherSuites() {
-      return tls.getSupportedCipherSuites();
     }
   }
 }

@@ -1,8 +1,8 @@
 package io.herald.persistence.archive;
 
+import io.herald.common.http.ForwardingSocketFactory;
 import io.herald.common.http.UrlDialer;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
@@ -71,59 +71,15 @@ final class AbortableConnections implements SdkHttpClient {
   }
 
   /** Sets SO_LINGER to 0, so that closing a TLS socket aborts a blocked write. */
-  private static final class WithoutLinger extends SSLSocketFactory {
-    private final SSLSocketFactory standard;
-
+  private static final class WithoutLinger extends ForwardingSocketFactory {
     WithoutLinger(SSLSocketFactory standard) {
-      this.standard = standard;
+      super(standard);
     }
 
-    private static Socket configured(Socket socket) throws IOException {
+    @Override
+    protected Socket configured(Socket socket) throws IOException {
       socket.setSoLinger(true, 0);
       return socket;
-    }
-
-    @Override
-    public Socket createSocket() throws IOException {
-      return configured(standard.createSocket());
-    }
-
-    @Override
-    public Socket createSocket(Socket plain, String host, int port, boolean autoClose)
-        throws IOException {
-      return configured(standard.createSocket(plain, host, port, autoClose));
-    }
-
-    @Override
-    public Socket createSocket(String host, int port) throws IOException {
-      return configured(standard.createSocket(host, port));
-    }
-
-    @Override
-    public Socket createSocket(String host, int port, InetAddress local, int localPort)
-        throws IOException {
-      return configured(standard.createSocket(host, port, local, localPort));
-    }
-
-    @Override
-    public Socket createSocket(InetAddress host, int port) throws IOException {
-      return configured(standard.createSocket(host, port));
-    }
-
-    @Override
-    public Socket createSocket(InetAddress host, int port, InetAddress local, int localPort)
-        throws IOException {
-      return configured(standard.createSocket(host, port, local, localPort));
-    }
-
-    @Override
-    public String[] getDefaultCipherSuites() {
-      return standard.getDefaultCipherSuites();
-    }
-
-    @Override
-    public String[] getSupportedCipherSuites() {
-      return standard.getSupportedCipherSuites();
     }
   }
 }

@@ -34,19 +34,8 @@ public record Item(
     boolean isWrapped) {
 
   public Item(
-      String topic,
-      String id,
-      long timestampNanos,
-      int attempts,
-      Map<String, String> headers,
-      byte[] body,
-      Receipt receipt) {
-    this(topic, id, timestampNanos, attempts, "", headers, body, receipt, false);
-  }
-
-  public Item(
       String topic, String id, long timestampNanos, int attempts, byte[] body, Receipt receipt) {
-    this(topic, id, timestampNanos, attempts, Map.of(), body, receipt);
+    this(topic, id, timestampNanos, attempts, "", Map.of(), body, receipt, false);
   }
 
   public Item withBody(byte[] changed) {

@@ -726,7 +726,7 @@ final class FollowedFile {
     CRC32 crc = new CRC32();
     crc.update(line);
     String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
-    items.add(new Item(topic, lineId, LineIntake.now(), 1, headers(), line, receipt));
+    items.add(new Item(topic, lineId, LineIntake.now(), 1, "", headers(), line, receipt, false));
   }
 
   private Map<String, String> headers() {

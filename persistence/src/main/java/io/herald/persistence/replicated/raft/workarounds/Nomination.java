@@ -16,7 +16,7 @@ import org.apache.ratis.server.protocol.TermIndex;
  *
  * <ol>
  *   <li>A follower finds that the leader's port is closed. It nominates the other follower by
- *       sending it the term and index of its own last log entry.
+ *       sending it the term and index of its last log entry.
  *   <li>The nominee checks the port too. A majority of the group has now seen the crash.
  *   <li>Ratis starts an election on the nominee, unless the nominee's log is behind or the leader's
  *       term has ended. Ratis still decides every vote.
