@@ -195,11 +195,11 @@ final class ToolsTest {
     }
     awaitStored(pipe, 50);
     first.stop(0);
-    long before = pipe.stats().rejected();
+    long before = pipe.stats().failedAttempts();
     for (String message : messages.subList(count / 2, count)) {
       node.publish("http", message);
     }
-    Await.until("it is away", pipe::stats, now -> now.rejected() > before);
+    Await.until("the server is down", pipe::stats, now -> now.failedAttempts() > before);
     HttpServer second = server(port, bodies);
     awaitStored(pipe, count);
     pipe.close();
