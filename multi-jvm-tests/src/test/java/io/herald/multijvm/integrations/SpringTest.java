@@ -8,6 +8,7 @@ import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.client.Message;
+import io.herald.common.retry.Backoff;
 import io.herald.multijvm.faults.harness.FaultProxy;
 import io.herald.multijvm.faults.harness.ProxyRules;
 import io.herald.multijvm.harness.BrokerProcess;
@@ -267,6 +268,7 @@ class SpringTest {
                 NsqTemplate.class,
                 Message.class,
                 TopicName.class,
+                Backoff.class,
                 ObjectMapper.class,
                 JsonFactory.class)
             .map(type -> type.getProtectionDomain().getCodeSource().getLocation().getPath())
