@@ -32,7 +32,7 @@ final class Chart {
 
   String svg(String cores) {
     text(MARGIN, 28, BOLD + " font-size=\"16\"", "Messages per second (higher is better)");
-    text(MARGIN, 47, NOTE, "200-byte log lines; all nodes and clients share " + cores + ".");
+    text(MARGIN, 47, NOTE, "200-byte messages; all nodes and clients share " + cores + ".");
     int y = panels();
     text(
         MARGIN,

@@ -46,8 +46,8 @@ final class EveryFeature {
   private static final Pattern DURABLE =
       Pattern.compile(
           ".*/(id|timestamp|key|headers/.*|body|size|published_by|only_for|scheduled_for|state|attempts"
-              + "|deferred_until|timeline/.*|reason|value|paused|ordered|order_by|key_partitions|held"
-              + "|dropped|expired|dead_lettered|consistent|code)");
+              + "|deferred_until|timeline/.*|messages/\\d+/reason|value|paused|ordered|order_by"
+              + "|key_partitions|held|dropped|expired|dead_lettered|consistent|code)");
 
   /** Which of these states a message has depends on how far the channel has read ahead. */
   private static final Set<String> QUEUED =
