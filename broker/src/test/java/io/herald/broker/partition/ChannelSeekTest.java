@@ -210,7 +210,8 @@ class ChannelSeekTest {
     world.stop();
     world.start(false, "c");
     TestConsumer c = world.subscribe("c", LONG).ready(100);
-    assertThat(c.consume(200)).isEqualTo(bodies(100, 300));
+    // Messages that the first consumer got after the seek are redelivered, in no particular order.
+    assertThat(c.consume(200)).containsExactlyInAnyOrderElementsOf(bodies(100, 300));
     seek(first + 300);
     world.stop();
     world.start(false, "c");
