@@ -21,7 +21,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.function.Function;
 
-/** Configures Jackson to serialize records by component, both between nodes and over HTTP. */
+/** Defines how Jackson serializes records, for inter-node messages and HTTP responses. */
 public final class Shapes {
   private final SimpleModule module = new SimpleModule("herald");
 
