@@ -43,14 +43,16 @@ class ExpandedEntriesTest {
                   apply(machine, index);
                 }
               });
-      node.disk().stallWhile(() -> !Thread.currentThread().equals(applier));
+      // Writes queue up while their log is being copied. An open log would be written at once.
+      var copied = new CompletableFuture<Void>();
+      var unused = node.store().replaceLog(ID, target -> copied.join());
       try {
         applier.start();
         Await.until(
             "it waits", () -> applier.getState() == Thread.State.WAITING || !applier.isAlive());
         assertThat(machine.getLastAppliedTermIndex().getIndex()).isLessThanOrEqualTo(allowed);
       } finally {
-        node.disk().resume();
+        copied.complete(null);
       }
       Await.until("all is stored", () -> node.store().highestSequenceNr(ID).join() == allowed + 2);
     }
