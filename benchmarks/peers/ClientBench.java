@@ -10,6 +10,9 @@ import io.nats.client.Nats;
 import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.StreamConfiguration;
 import java.io.File;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -56,7 +59,10 @@ public final class ClientBench {
   private static final int TIMEOUT_SECONDS = 60;
   private static final ExecutorService THREADS = Executors.newCachedThreadPool();
 
-  /** The connections of the current load, in the order in which they are closed. */
+  /**
+   * The connections and the topic of the current load, in the order in which they are closed. The
+   * topic is deleted, because flushing or compressing its data would slow down the next load.
+   */
   private static final Deque<AutoCloseable> OPEN = new ConcurrentLinkedDeque<>();
 
   private enum Load {
@@ -261,10 +267,9 @@ public final class ClientBench {
       throws Exception {
     Map<String, Object> server = Map.of("bootstrap.servers", HOST + ":" + port);
     Admin admin = open(Admin.create(server));
-    admin
-        .createTopics(List.of(new NewTopic(name, 1, (short) replicas).configs(durability)))
-        .all()
-        .get();
+    NewTopic topic = new NewTopic(name, 1, (short) replicas).configs(durability);
+    admin.createTopics(List.of(topic)).all().get();
+    OPEN.push(() -> admin.deleteTopics(List.of(name)).all().get());
     var earliest = new ConfigEntry("share.auto.offset.reset", "earliest");
     admin
         .incrementalAlterConfigs(
@@ -294,7 +299,7 @@ public final class ClientBench {
         config.put("max.poll.records", PREFETCH);
         AtomicBoolean isClosed = new AtomicBoolean();
         var bytes = new ByteArrayDeserializer();
-        THREADS.execute(
+        Runnable poll =
             () -> {
               try (var consumer = new KafkaShareConsumer<>(config, bytes, bytes)) {
                 consumer.subscribe(List.of(name));
@@ -302,8 +307,9 @@ public final class ClientBench {
                   consumer.poll(Duration.ofMillis(100)).forEach(one -> handler.accept(one.value()));
                 }
               }
-            });
-        OPEN.add(() -> isClosed.set(true));
+            };
+        OPEN.push(THREADS.submit(poll)::get);
+        OPEN.push(() -> isClosed.set(true));
       }
     };
   }
@@ -399,6 +405,7 @@ public final class ClientBench {
 
   private static Topic herald(int port, String name) {
     String address = HOST + ":" + port;
+    OPEN.push(() -> post("http://" + HOST + ":" + (port + 1) + "/topic/delete?topic=" + name));
     return new Topic() {
       @Override
       public Publisher publisher(boolean isPipelined) {
@@ -422,5 +429,11 @@ public final class ClientBench {
                 .start(message -> handler.accept(message.body())));
       }
     };
+  }
+
+  private static void post(String url) throws IOException {
+    var request = (HttpURLConnection) URI.create(url).toURL().openConnection();
+    request.setRequestMethod("POST");
+    request.getInputStream().close(); // throws if the status is an error
   }
 }

@@ -97,6 +97,7 @@ controller.quorum.voters=${voters#,}
 controller.listener.names=CONTROLLER
 listeners=PLAINTEXT://127.0.0.1:2${n}092,CONTROLLER://127.0.0.1:2${n}093
 log.dirs=$data/$n
+log.segment.delete.delay.ms=1000
 min.insync.replicas=$quorum
 offsets.topic.num.partitions=1
 offsets.topic.replication.factor=$1
