@@ -128,10 +128,6 @@ final class NodeClient {
     return json(send(target, "POST", body, Timeouts.CLIENT_REQUEST));
   }
 
-  void post(RequestTarget target, byte[] body) throws NodeException {
-    send(target, "POST", body, Timeouts.CLIENT_REQUEST);
-  }
-
   /** The result of a publish; {@code id} is the first message's, or NONE from an nsqd. */
   record Published(long id, boolean isDuplicate) {}
 

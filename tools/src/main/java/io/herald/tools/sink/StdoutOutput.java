@@ -33,10 +33,6 @@ public final class StdoutOutput extends BlockingOutput {
     this(new FileOutputStream(FileDescriptor.out), Terminal.isOutput());
   }
 
-  public StdoutOutput(OutputStream out) {
-    this(out, false);
-  }
-
   StdoutOutput(OutputStream out, boolean isTerminal) {
     this.isTerminal = isTerminal;
     this.out = new BufferedOutputStream(out, BUFFER_BYTES);
