@@ -320,14 +320,15 @@ class ShardedTopicsTest {
     TestProbe<DeadLetter> sent = followAnotherNode(5);
     topics.tell(new TopicsProtocol.Open(ORDERS, kit.system().ignoreRef()));
 
-    Object command;
-    do {
-      command = nextEnvelope(sent).command();
-    } while (!(command instanceof ShardHost.Batch));
-
-    assertThat(((ShardHost.Batch) command).requests())
-        .extracting(ShardHost.Request::key)
-        .containsExactly(TopicOrPartition.of(ORDERS));
+    // A request that was just answered may be sent again before its gateway withdraws it.
+    Await.until(
+        "a batch contains only the topic with a client",
+        () ->
+            nextEnvelope(sent).command() instanceof ShardHost.Batch batch
+                && batch.requests().stream()
+                    .map(ShardHost.Request::key)
+                    .toList()
+                    .equals(List.of(TopicOrPartition.of(ORDERS))));
   }
 
   @Test
