@@ -6,6 +6,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.DiskTrace.Operations;
+import io.herald.testkit.LiveFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -45,13 +46,18 @@ class ReplicaDurabilityTest extends ThreeMachines {
     int group = machines[0].shardOf(ID);
     List<Path> replicas = List.of(groups(0).get(group), groups(1).get(group));
     stopAll();
+    // An election during the shutdown closes the segment, and may not get to open the next one.
+    List<Path> unclosed = replicas.stream().filter(ReplicaDurabilityTest::hasOpenSegment).toList();
 
     try (var trace = new DiskTrace()) {
       start(0);
       start(1);
       store(2, "two");
+      assertThat(unclosed.stream().map(trace.completed()::in))
+          .as("what the previous process wrote")
+          .allMatch(disk -> disk.hasInOneThread("fsync " + SEGMENT, "fsync /current", "fsync /"));
       assertThat(replicas.stream().map(trace.completed()::in))
-          .allSatisfy(ReplicaDurabilityTest::assertStartAndElectionAreDurable);
+          .allSatisfy(ReplicaDurabilityTest::assertElectionIsDurable);
       assertThat(trace.completed().in(directory.resolve("node0/raft")))
           .matches(
               disk -> disk.hasInOneThread("fsync /membership.json.tmp", "fsync /"), "identity");
@@ -66,10 +72,11 @@ class ReplicaDurabilityTest extends ThreeMachines {
     }
   }
 
-  private static void assertStartAndElectionAreDurable(Operations disk) {
-    assertThat(disk)
-        .as("what the previous process wrote")
-        .matches(all -> all.hasInOneThread("fsync " + SEGMENT, "fsync /current", "fsync /"));
+  private static boolean hasOpenSegment(Path replica) {
+    return LiveFiles.below(replica).anyMatch(file -> file.toString().matches(".*" + SEGMENT));
+  }
+
+  private static void assertElectionIsDurable(Operations disk) {
     assertThat(disk.after("fsync /"))
         .matches(all -> all.hasInOneThread("fsync /current/vote.tmp", "fsync /current"), "vote")
         .matches(all -> all.hasInOneThread("fsync /current", "fsync " + SEGMENT), "segment name");
