@@ -46,7 +46,7 @@ class ReplicaDurabilityTest extends ThreeMachines {
     int group = machines[0].shardOf(ID);
     List<Path> replicas = List.of(groups(0).get(group), groups(1).get(group));
     stopAll();
-    // An election during the shutdown closes the segment, and may not get to open the next one.
+    // After an election, a replica closes its segment. It may have stopped before opening the next.
     List<Path> unclosed = replicas.stream().filter(ReplicaDurabilityTest::hasOpenSegment).toList();
 
     try (var trace = new DiskTrace()) {
