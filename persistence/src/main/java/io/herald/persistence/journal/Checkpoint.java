@@ -59,7 +59,7 @@ public final class Checkpoint implements AutoCloseable {
   private long position;
 
   /** The first {@code bytes} of a store file, which the backup reads through a hard link. */
-  private record Part(Path link, String name, long bytes, EventLog.FileTask beforeCopy) {}
+  private record Part(Path link, String name, long bytes, FileTask beforeCopy) {}
 
   public Checkpoint(EmbeddedStore store) {
     this.store = store;
@@ -148,7 +148,7 @@ public final class Checkpoint implements AutoCloseable {
     }
   }
 
-  private Part link(Path file, long bytes, EventLog.FileTask beforeCopy) throws IOException {
+  private Part link(Path file, long bytes, FileTask beforeCopy) throws IOException {
     if (linkCount == 0) {
       checkLimit();
     }

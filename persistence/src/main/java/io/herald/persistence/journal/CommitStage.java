@@ -221,7 +221,7 @@ interface CommitStage extends AutoCloseable {
         }
       }
       if (!part.commits.isEmpty()) {
-        EventLog.FileTask force =
+        FileTask force =
             () -> {
               for (LogFile file :
                   part.marks.stream().map(EventLog.Mark::file).distinct().toList()) {
@@ -256,7 +256,7 @@ interface CommitStage extends AutoCloseable {
       }
 
       /** Runs a step and returns whether it succeeded. On failure, the batches are rolled back. */
-      boolean succeeds(String what, EventLog.FileTask step) {
+      boolean succeeds(String what, FileTask step) {
         try {
           step.run();
           return true;
@@ -268,7 +268,7 @@ interface CommitStage extends AutoCloseable {
         }
       }
 
-      void confirm(String what, EventLog.FileTask force) {
+      void confirm(String what, FileTask force) {
         if (succeeds(what, force)) {
           for (int i = 0; i < commits.size(); i++) {
             commits.get(i).log().publish(marks.get(i));

@@ -362,7 +362,7 @@ public final class Compressor implements Compression {
   }
 
   /** Runs a task that reads logs. Tries twice, because a file may be deleted during the read. */
-  private void check(String subject, EventLog.FileTask task) {
+  private void check(String subject, FileTask task) {
     Throwable cause = null;
     for (int n = 0; n < 2 && !isClosed; n++) {
       try {

@@ -183,6 +183,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return monitor.health();
   }
 
+  /** Why the disk counts as stalled; empty while no operation has been waiting for 5 s. */
+  public Optional<String> stall() {
+    return monitor.stall();
+  }
+
+  /** The timer with which all code that uses this store's disk must register its operations. */
+  public DiskTimer diskTimer() {
+    return monitor.timer();
+  }
+
   /** Damage found since the store was opened, oldest first, at most 1000. */
   public List<RepairReport> repairReports() {
     return context.repairs().all();
@@ -552,8 +562,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   private Done remove(String persistenceId, Optional<EventLog> events) {
     String name = EscapedName.of(persistenceId);
-    EventLog.FileTask removal =
-        () -> snapshots.exclusively(persistenceId, () -> trash.remove(name));
+    FileTask removal = () -> snapshots.exclusively(persistenceId, () -> trash.remove(name));
     return run(
         () -> {
           if (events.isPresent()) {

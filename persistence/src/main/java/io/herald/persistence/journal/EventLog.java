@@ -12,7 +12,6 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -233,7 +232,7 @@ final class EventLog {
       shortened.remove(file);
       toTruncate = toTruncate == file ? null : toTruncate;
     }
-    Files.deleteIfExists(file.path());
+    context.storage().delete(file.path());
     context.handles().forget(file.path());
   }
 
@@ -416,11 +415,11 @@ final class EventLog {
       if (closed || file.isDiscarded()) {
         return false;
       }
-      Files.move(compressed, file.path(), StandardCopyOption.ATOMIC_MOVE);
+      context.storage().move(compressed, file.path());
       file.markCompressed();
       file.index().releaseMemory();
       context.handles().forget(file.path());
-      Files.deleteIfExists(file.indexPath());
+      context.storage().delete(file.indexPath());
       context.storage().syncDirectory(directory);
     }
     context.storage().syncDirectory(compressed.getParent());
@@ -449,7 +448,7 @@ final class EventLog {
           return false;
         }
         createDirectory();
-        Files.move(compressed, file.path(), StandardCopyOption.ATOMIC_MOVE);
+        context.storage().move(compressed, file.path());
         files = with(file);
         writtenSequenceNr = summary.lastSequenceNr();
         publish(new Mark(file, summary.bytes(), writtenSequenceNr));
@@ -804,10 +803,6 @@ final class EventLog {
     }
   }
 
-  interface FileTask {
-    void run() throws IOException;
-  }
-
   /**
    * Deletes all events up to a sequence number. They become invisible immediately, and files that
    * contain no other events are removed. Runs on the store's dispatcher.
@@ -830,7 +825,7 @@ final class EventLog {
       }
       for (LogFile file : dropped) {
         discard(file);
-        Files.deleteIfExists(file.indexPath());
+        context.storage().delete(file.indexPath());
       }
     }
   }

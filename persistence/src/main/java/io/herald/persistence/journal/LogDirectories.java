@@ -6,7 +6,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -23,7 +22,7 @@ final class LogDirectories {
       // Do not create missing parent directories. If they are gone, the stored messages are
       // gone too, and the write must fail.
       if (!FileStatus.isDirectory(directory)) {
-        Files.createDirectory(directory);
+        storage.createDirectory(directory);
       }
       return;
     }
@@ -32,7 +31,7 @@ final class LogDirectories {
     try (Storage.File file = storage.create(temporary.resolve(EscapedName.ID_FILE))) {
       writeId(file, persistenceId);
     }
-    Files.move(temporary, directory, StandardCopyOption.ATOMIC_MOVE);
+    storage.move(temporary, directory);
   }
 
   private static void writeId(Storage.File file, String persistenceId) throws IOException {

@@ -3,16 +3,12 @@ package io.herald.persistence.journal;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Comparator;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,14 +60,6 @@ public final class PrivateDirectory {
 
   /** Deletes a file or a directory tree. Does nothing if it does not exist. */
   public static void delete(Path root) throws IOException {
-    if (FileStatus.exists(root, LinkOption.NOFOLLOW_LINKS)) {
-      try (Stream<Path> all = Files.walk(root)) {
-        for (Path each : all.sorted(Comparator.reverseOrder()).toList()) {
-          Files.delete(each);
-        }
-      } catch (UncheckedIOException unreadable) {
-        throw unreadable.getCause();
-      }
-    }
+    new Storage.Disk().deleteTree(root);
   }
 }

@@ -5,9 +5,7 @@ import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -67,7 +65,7 @@ final class SnapshotFiles {
     return data.snapshots().resolve(EscapedName.of(persistenceId));
   }
 
-  void exclusively(String persistenceId, EventLog.FileTask work) throws IOException {
+  void exclusively(String persistenceId, FileTask work) throws IOException {
     synchronized (stripe(persistenceId)) {
       work.run();
     }
@@ -98,12 +96,11 @@ final class SnapshotFiles {
       }
       String digits = String.format("%019d", sequenceNr);
       Path path = directory.resolve(digits + "-" + timestamp + SUFFIX);
-      Files.move(
-          temporary, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+      storage.move(temporary, path);
       storage.syncDirectory(directory);
       delete(persistenceId, name -> name.sequenceNr() == sequenceNr && !name.path().equals(path));
       for (SnapshotName old : find(persistenceId, any -> true).stream().skip(KEPT_MAX).toList()) {
-        Files.deleteIfExists(old.path());
+        storage.delete(old.path());
       }
     }
   }
@@ -125,7 +122,7 @@ final class SnapshotFiles {
   void delete(String persistenceId, Predicate<SnapshotName> criteria) throws IOException {
     synchronized (stripe(persistenceId)) {
       for (SnapshotName name : find(persistenceId, criteria)) {
-        Files.deleteIfExists(name.path());
+        storage.delete(name.path());
       }
     }
   }

@@ -9,15 +9,19 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.ReadOnlyFileSystemException;
 import java.nio.file.StandardCopyOption;
+import java.util.Comparator;
 import java.util.Set;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /**
@@ -55,6 +59,34 @@ interface Storage {
 
   void syncDirectory(Path directory) throws IOException;
 
+  /** Creates a directory whose parent exists. */
+  default void createDirectory(Path path) throws IOException {
+    Files.createDirectory(path);
+  }
+
+  /** Renames a file or directory atomically. An existing file at the target is replaced. */
+  default void move(Path from, Path to) throws IOException {
+    Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /** Deletes a file or an empty directory, if it exists. */
+  default void delete(Path path) throws IOException {
+    Files.deleteIfExists(path);
+  }
+
+  /** Deletes a file or a directory tree, if it exists. */
+  default void deleteTree(Path root) throws IOException {
+    if (FileStatus.exists(root, LinkOption.NOFOLLOW_LINKS)) {
+      try (Stream<Path> all = Files.walk(root)) {
+        for (Path each : all.sorted(Comparator.reverseOrder()).toList()) {
+          delete(each);
+        }
+      } catch (UncheckedIOException unreadable) {
+        throw unreadable.getCause();
+      }
+    }
+  }
+
   /** Replaces a file atomically. The replacement is durable once the directory has been fsynced. */
   default void replace(Path path, ByteBuffer content) throws IOException {
     Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
@@ -62,8 +94,7 @@ interface Storage {
       file.writeFully(content, 0);
       file.force();
     }
-    Files.move(
-        temporary, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    move(temporary, path);
   }
 
   /** One open file. All positions are absolute, so that many threads can use one handle. */

@@ -3,26 +3,25 @@ package io.herald.persistence.journal;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.retry.LogLimit;
+import io.herald.persistence.journal.DiskTimer.Operation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the {@link StoreHealth}. The store is unhealthy from a failed write or fsync until the
- * next successful one, and while the disk is stalled. A stall causes no error: an operation simply
- * does not return, and publishers wait for their OK. All file operations therefore go through
- * {@link #storage}, which records their start time. Writes to mapped memory are exempt, because an
- * fsync follows soon.
+ * next successful one, and while the disk is stalled. All file operations go through {@link
+ * #storage}, which registers them with the {@link DiskTimer}. Writes to mapped memory are exempt,
+ * because an fsync follows soon.
  */
 final class StoreMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(StoreMonitor.class);
@@ -35,11 +34,9 @@ final class StoreMonitor implements AutoCloseable {
   /** Limits how often failed writes are logged; thousands fail per second on a full disk. */
   private static final Duration FAILURE_LOG_INTERVAL = Duration.ofSeconds(10);
 
-  private record Operation(String name, Path path, long begun) {}
-
   private final Storage storage;
   private final Path directory; // for log messages
-  private final Map<Thread, Operation> running = new ConcurrentHashMap<>();
+  private final DiskTimer timer = new DiskTimer();
   private volatile boolean isClosed;
   private volatile Operation
       stalled; // the oldest stalled operation; null if the disk is responding
@@ -72,6 +69,10 @@ final class StoreMonitor implements AutoCloseable {
   /** The storage that the store must use, so that stalls are detected. */
   Storage storage() {
     return new WatchedStorage();
+  }
+
+  DiskTimer timer() {
+    return timer;
   }
 
   StoreHealth health() {
@@ -113,14 +114,15 @@ final class StoreMonitor implements AutoCloseable {
       log.info("The store in {} can write again", directory);
     }
     Operation before = stalled;
+    List<Operation> running = timer.running();
     Operation oldest =
-        running.values().stream()
+        running.stream()
             .filter(seen::contains) // must span two checks, to rule out a GC pause
-            .filter(operation -> now - operation.begun() >= STALL_THRESHOLD.toNanos())
-            .max(Comparator.comparingLong(operation -> now - operation.begun()))
+            .filter(operation -> operation.ageNanos(now) >= STALL_THRESHOLD.toNanos())
+            .max(Comparator.comparingLong(operation -> operation.ageNanos(now)))
             .orElse(null);
     stalled = oldest;
-    seen = Set.copyOf(running.values());
+    seen = Set.copyOf(running);
     if (before == null) {
       stallLog.reset();
     }
@@ -135,32 +137,11 @@ final class StoreMonitor implements AutoCloseable {
   }
 
   private static String describe(Operation operation, long now) {
-    return "The disk has not responded for %d s (%s %s)"
-        .formatted(seconds(operation, now), operation.name(), operation.path());
+    return "The disk has not responded for %d s (%s)".formatted(seconds(operation, now), operation);
   }
 
   private static long seconds(Operation operation, long now) {
-    return TimeUnit.NANOSECONDS.toSeconds(now - operation.begun());
-  }
-
-  private <T> T watched(String name, Path path, EmbeddedStore.Blocking<T> work) throws IOException {
-    Thread thread = Thread.currentThread();
-    running.put(thread, new Operation(name, path, NodeClock.monotonicNanos()));
-    try {
-      return work.run();
-    } finally {
-      running.remove(thread);
-    }
-  }
-
-  private void watch(String name, Path path, EventLog.FileTask work) throws IOException {
-    watched(
-        name,
-        path,
-        () -> {
-          work.run();
-          return null;
-        });
+    return TimeUnit.NANOSECONDS.toSeconds(operation.ageNanos(now));
   }
 
   @Override
@@ -171,28 +152,44 @@ final class StoreMonitor implements AutoCloseable {
   private final class WatchedStorage implements Storage {
     @Override
     public File open(Path path) throws IOException {
-      return new WatchedFile(watched("opening", path, () -> storage.open(path)), path, true);
+      return new WatchedFile(timer.call("opening", path, () -> storage.open(path)), path, true);
     }
 
     @Override
     public File create(Path path) throws IOException {
-      return new WatchedFile(watched("creating", path, () -> storage.create(path)), path, true);
+      return new WatchedFile(timer.call("creating", path, () -> storage.create(path)), path, true);
     }
 
     @Override
     public File createNew(Path path) throws IOException {
-      return new WatchedFile(watched("creating", path, () -> storage.createNew(path)), path, true);
+      return new WatchedFile(
+          timer.call("creating", path, () -> storage.createNew(path)), path, true);
     }
 
     @Override
     public File createMapped(Path path, long mappedBytes) throws IOException {
-      File file = watched("creating", path, () -> storage.createMapped(path, mappedBytes));
+      File file = timer.call("creating", path, () -> storage.createMapped(path, mappedBytes));
       return file == null ? null : new WatchedFile(file, path, false);
     }
 
     @Override
     public void syncDirectory(Path path) throws IOException {
-      watch("fsync of", path, () -> storage.syncDirectory(path));
+      timer.run("fsync of", path, () -> storage.syncDirectory(path));
+    }
+
+    @Override
+    public void createDirectory(Path path) throws IOException {
+      timer.run("creating", path, () -> storage.createDirectory(path));
+    }
+
+    @Override
+    public void move(Path from, Path to) throws IOException {
+      timer.run("renaming", from, () -> storage.move(from, to));
+    }
+
+    @Override
+    public void delete(Path path) throws IOException {
+      timer.run("deleting", path, () -> storage.delete(path));
     }
   }
 
@@ -209,24 +206,24 @@ final class StoreMonitor implements AutoCloseable {
 
     @Override
     public int read(ByteBuffer target, long position) throws IOException {
-      return watched("reading", path, () -> file.read(target, position));
+      return timer.call("reading", path, () -> file.read(target, position));
     }
 
     @Override
     public int write(ByteBuffer source, long position) throws IOException {
       return areWritesWatched
-          ? watched("writing", path, () -> file.write(source, position))
+          ? timer.call("writing", path, () -> file.write(source, position))
           : file.write(source, position);
     }
 
     @Override
     public void force() throws IOException {
-      watch("fsync of", path, file::force);
+      timer.run("fsync of", path, file::force);
     }
 
     @Override
     public void truncate(long bytes) throws IOException {
-      watch("truncating", path, () -> file.truncate(bytes));
+      timer.run("truncating", path, () -> file.truncate(bytes));
     }
 
     @Override

@@ -8,7 +8,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,7 +44,7 @@ record Trash(
           move(entry, name.strip());
         }
       }
-      PrivateDirectory.delete(entry);
+      storage.deleteTree(entry);
     }
   }
 
@@ -55,7 +54,7 @@ record Trash(
    */
   void discard(Path temporary) {
     try {
-      PrivateDirectory.delete(temporary);
+      storage.deleteTree(temporary);
     } catch (IOException e) {
       log.debug("Cannot delete {} yet", temporary, e);
       leftovers.add(temporary);
@@ -70,7 +69,7 @@ record Trash(
       for (Path directory : List.of(earlier, data.trash(), data.journal(), data.snapshots())) {
         storage.syncDirectory(directory);
       }
-      PrivateDirectory.delete(earlier);
+      storage.deleteTree(earlier);
     }
     Path entry = data.trash().resolve(RandomName.of(""));
     unfinished.put(name, entry);
@@ -89,14 +88,14 @@ record Trash(
     if (hasAllEvents && FileStatus.exists(snapshots)) {
       // The log has all its events, so it does not need its snapshots. Delete them first. One
       // atomic rename then removes the log, which needs no new file and works on a full disk.
-      PrivateDirectory.delete(snapshots);
+      storage.deleteTree(snapshots);
       storage.syncDirectory(data.snapshots());
     }
     if (!FileStatus.exists(snapshots)) {
-      Files.move(journal, entry, StandardCopyOption.ATOMIC_MOVE);
+      storage.move(journal, entry);
       storage.syncDirectory(data.trash());
       storage.syncDirectory(data.journal());
-      PrivateDirectory.delete(entry);
+      storage.deleteTree(entry);
       return;
     }
     try {
@@ -106,11 +105,11 @@ record Trash(
       undo(entry, name, e);
       throw e;
     }
-    PrivateDirectory.delete(entry);
+    storage.deleteTree(entry);
   }
 
   private void writeIntent(Path entry, String name) throws IOException {
-    Files.createDirectory(entry);
+    storage.createDirectory(entry);
     try (Storage.File file = storage.create(entry.resolve(INTENT))) {
       file.writeFully(ByteBuffer.wrap((name + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
       file.force();
@@ -125,13 +124,13 @@ record Trash(
    */
   private void undo(Path entry, String name, IOException cause) {
     try {
-      Files.deleteIfExists(entry.resolve(INTENT));
+      storage.delete(entry.resolve(INTENT));
       storage.syncDirectory(entry);
       moveIfPresent(entry.resolve("journal"), data.journal().resolve(name));
       moveIfPresent(entry.resolve("snapshots"), data.snapshots().resolve(name));
       storage.syncDirectory(data.journal());
       storage.syncDirectory(data.snapshots());
-      PrivateDirectory.delete(entry);
+      storage.deleteTree(entry);
     } catch (IOException e) {
       cause.addSuppressed(e);
     }
@@ -148,9 +147,9 @@ record Trash(
     storage.syncDirectory(entry);
   }
 
-  private static void moveIfPresent(Path from, Path to) throws IOException {
+  private void moveIfPresent(Path from, Path to) throws IOException {
     if (FileStatus.exists(from)) {
-      Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+      storage.move(from, to);
     }
   }
 }

@@ -102,7 +102,7 @@ class LogCompressionTest {
     var storage = new Steps(disk);
     var random = new Random(79);
     List<Long> lengths = new ArrayList<>();
-    EventLog.FileTask cut =
+    FileTask cut =
         () -> {
           String image = "cut" + lengths.size();
           disk.copyAfterCut(root.resolve("data"), root.resolve(image), random);
@@ -138,7 +138,7 @@ class LogCompressionTest {
     var storage = new Steps(disk);
     var random = new Random(79);
     List<String> images = new ArrayList<>();
-    EventLog.FileTask cut =
+    FileTask cut =
         () -> {
           images.add("cut" + images.size());
           disk.copyAfterCut(
@@ -452,7 +452,7 @@ class LogCompressionTest {
   private static final class Steps implements Storage {
     private final Storage disk;
     private final Thread test = Thread.currentThread();
-    private volatile EventLog.FileTask before = () -> {};
+    private volatile FileTask before = () -> {};
 
     Steps(Storage disk) {
       this.disk = disk;
