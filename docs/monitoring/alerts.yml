@@ -242,12 +242,12 @@ groups:
           description: "Look for an overloaded node, a slow disk or packet loss."
 
       - alert: HeraldDiskSlow
-        # A single disk stall sets the metric to 1 for a minute.
+        # A single disk stall sets the metric to 1 for only a few seconds longer.
         expr: herald_disk_slow{job="herald"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has a slow disk; other nodes are running its topics"
+          summary: "{{ $labels.instance }} has a slow, stalled or failing disk; other nodes are running its topics"
           description: "Replace the disk if it stays slow."
 
       - alert: HeraldLeaseRenewalFailing

@@ -55,6 +55,9 @@ final class ReplicatedNodeStore implements NodeStore {
    */
   private static final int LOGS_PER_DISK = 64;
 
+  /** Keeps a node in a crash loop from getting topics back after each start. */
+  private static final Duration COOLDOWN = Duration.ofSeconds(30);
+
   private static final Duration LONG = Duration.ofDays(365);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
@@ -101,6 +104,7 @@ final class ReplicatedNodeStore implements NodeStore {
         directory.resolve(StandaloneRecovery.RAFT_DIRECTORY),
         cluster.clusterFailureAfter(),
         cluster.replaceAfter(),
+        COOLDOWN,
         cluster.clusterRejoin(),
         changeBytesMax(settings.broker()),
         Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
@@ -203,7 +207,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public Optional<String> laggingBecause() {
-    return replicas.lagReason().or(replicas::cutOffReason);
+    return replicas.unreadyReason().or(replicas::cutOffReason);
   }
 
   @Override

@@ -63,7 +63,6 @@ class FrozenFormatsTest {
       persistence.replicated.membership.NodeStatus
       persistence.replicated.raft.RemoteBackupPart$Request
       persistence.replicated.raft.RemoteReplica$Charged
-      persistence.replicated.raft.RemoteReplica$Fitness
       persistence.replicated.raft.RemoteReplica$Lengths
       persistence.replicated.raft.RemoteReplica$Piece
       persistence.replicated.raft.RemoteReplica$Query

@@ -10,7 +10,8 @@ package io.herald.cluster.membership;
  * @param commitIndex the last entry that the replica knows to be committed; -1 if there is none
  * @param lag the number of committed entries that the replica has not applied
  * @param elections the number of newly elected leaders that the node has seen since startup
- * @param inSync whether it is an undamaged voting member, at most 10 s behind a leader
+ * @param inSync whether it is an undamaged voting member on a healthy disk, at most 10 s behind a
+ *     leader
  * @param stalledSeconds how long it has been out of sync without making progress; otherwise 0
  */
 public record ReplicaSummary(

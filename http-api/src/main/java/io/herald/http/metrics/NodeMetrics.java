@@ -185,7 +185,7 @@ public final class NodeMetrics {
         addCompression(disk);
       }
       String help =
-          "1 while the node hands off its topics to other nodes because its disk is slow.";
+          "1 while the node hands off its topics to other nodes because its disk is slow, stalled or failing.";
       disk.isSlow().ifPresent(isSlow -> gauge("herald_disk_slow", help, isSlow ? 1 : 0));
     }
 

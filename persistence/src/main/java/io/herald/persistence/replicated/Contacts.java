@@ -2,7 +2,6 @@ package io.herald.persistence.replicated;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.NodeStatus;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -10,7 +9,7 @@ import java.util.stream.Collectors;
 
 /**
  * Tracks this node's contacts: the nodes that it reliably reaches on both the Raft port and the
- * cluster port. The {@link LeaderRanking} prefers leaders with more contacts. One thread calls
+ * cluster port. The {@link LeaderPolicy} prefers leaders with more contacts. One thread calls
  * {@link #update}; the other methods are thread-safe.
  */
 final class Contacts {
@@ -55,18 +54,8 @@ final class Contacts {
         .collect(Collectors.toSet());
   }
 
-  int count() {
-    return nodes().size();
-  }
-
   boolean hears(Endpoint node) {
     return reachable.get().contains(node);
-  }
-
-  private Map<Endpoint, Integer> reported() {
-    return statuses.get().entrySet().stream()
-        .collect(
-            Collectors.toMap(Map.Entry::getKey, node -> node.getValue().activity().contacts()));
   }
 
   /** The nodes to which this node's connections keep breaking. */
@@ -79,19 +68,9 @@ final class Contacts {
    * Raft port that their connections work.
    */
   boolean isClusterPortCutOff() {
-    return reachable.get().isEmpty() && reported().values().stream().anyMatch(count -> count > 0);
-  }
-
-  /** Whether the given node reliably reaches at least as many nodes as this one does. */
-  boolean isAsWellConnected(Endpoint node) {
-    return reported().getOrDefault(node, 0) >= count();
-  }
-
-  /** For this node and each responding node, the number of nodes that it reliably reaches. */
-  Map<Endpoint, Integer> counts() {
-    Map<Endpoint, Integer> all = new HashMap<>(reported());
-    all.put(self, count());
-    return all;
+    return reachable.get().isEmpty()
+        && statuses.get().values().stream()
+            .anyMatch(other -> !other.activity().health().contacts().isEmpty());
   }
 
   /** Records the nodes to which a connection has broken since the last call. */

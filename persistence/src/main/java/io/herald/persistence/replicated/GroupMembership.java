@@ -4,6 +4,7 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.disk.ReplicaRestarter;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -29,7 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -43,7 +43,8 @@ record GroupMembership(
     StoredIdentity identity,
     List<LocalReplica> groups,
     RaftLeadership leadership,
-    PeerStatuses statuses) {
+    PeerStatuses statuses,
+    ReplicaRestarter restarter) {
 
   private RaftMember self() {
     return identity.current().self();
@@ -140,7 +141,7 @@ record GroupMembership(
         && identity.map().wants(group.number(), founder)
         && (founder.equals(self())
             || Optional.ofNullable(statuses.trusted().get(founder.node()))
-                .filter(status -> status.self().equals(founder) && !status.activity().stopped())
+                .filter(status -> status.self().equals(founder) && !status.isDown())
                 .isPresent());
   }
 
@@ -179,13 +180,22 @@ record GroupMembership(
         isKnown && group.hasPlace(), group.isMember() || isNeedless, canWait(group));
   }
 
-  /** Records the leaders of the groups that have no replica here. Does not block. */
+  /** Tells each local replica what the other nodes report about its group. Does not block. */
   void observe() {
     if (!groups.isEmpty()) {
       var survey = new Survey(identity.map(), statuses.trusted());
       groups.stream()
           .limit(survey.map().groups().size())
-          .forEach(group -> group.observe(survey.parts(group.number())));
+          .forEach(
+              group -> {
+                group.observe(survey.parts(group.number()));
+                group
+                    .group()
+                    .observe(
+                        group.hasSuspectTail()
+                            ? survey.mostRecentLog(group.number(), group.otherVoters())
+                            : Optional.empty());
+              });
     }
   }
 
@@ -196,6 +206,7 @@ record GroupMembership(
         if (group.isSuperseded()) {
           group.succeed();
         }
+        restarter.maintain(group);
         DiskIdentity own = identity.current();
         // If a recovery has replaced the group, delete the old Raft log. Keep the log if this
         // disk was declared lost, because it may be the only copy of the newest entries.
@@ -234,9 +245,8 @@ record GroupMembership(
     List<RaftMember> surplus = Admission.surplus(members, assigned);
     List<RaftMember> staying = members.stream().filter(each -> !surplus.contains(each)).toList();
     if (surplus.contains(self())) {
-      if (group.leads() && !leadership.damper().isLoading()) {
-        var unused = leadership.tryTransfer(group.number(), staying, true, "its replica is moving");
-      } else if (!group.leads() && areIntact(group, staying)) {
+      // The LeaderPolicy makes a leader transfer its leadership first.
+      if (!group.leads() && areIntact(group, staying)) {
         group.remove(members, settings.self());
         group.leave();
       }
@@ -250,19 +260,18 @@ record GroupMembership(
     }
   }
 
-  private boolean areIntact(LocalReplica group, List<RaftMember> members) throws IOException {
-    for (RaftMember member : members) {
-      BooleanSupplier responds = () -> statuses.trusted().containsKey(member.node());
-      boolean isIntact =
-          member.equals(self())
-              ? group.machine().orElseThrow().fitness().countsAsReplica()
-              : responds.getAsBoolean()
-                  && new RemoteReplica(group.group(), member, responds).fitness().countsAsReplica();
-      if (!isIntact) {
-        return false;
-      }
+  /** Whether all these members confirm now that they have a complete replica on a working disk. */
+  private boolean areIntact(LocalReplica group, List<RaftMember> members) {
+    List<RaftMember> others = members.stream().filter(each -> !each.equals(self())).toList();
+    List<Endpoint> nodes = others.stream().map(RaftMember::node).toList();
+    if (!statuses.trusted().keySet().containsAll(nodes)
+        || (members.contains(self()) && !leadership.canLead(group))) {
+      return false;
     }
-    return true;
+    Map<Endpoint, NodeStatus> answers = statuses.fetch(nodes);
+    return parts(answers, group).stream().map(GroupStatus::self).toList().containsAll(others)
+        && answers.values().stream()
+            .allMatch(its -> its.healthIn(group.group().definition()).condition().canLead());
   }
 
   String obstacle(NodeStatus own, Map<Endpoint, NodeStatus> answers) {

@@ -137,7 +137,7 @@ final class PeerStatuses {
       peer.status = status;
       peer.askedNanos = askedNanos;
       peer.receivedNanos = System.nanoTime();
-      boolean isUp = trusted.filter(node -> !node.activity().stopped()).isPresent();
+      boolean isUp = trusted.filter(node -> !node.isDown()).isPresent();
       peer.downSinceNanos =
           isUp
               ? OptionalLong.empty()

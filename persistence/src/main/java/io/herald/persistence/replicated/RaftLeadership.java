@@ -8,21 +8,26 @@ import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.LeaderPolicy.Reason;
+import io.herald.persistence.replicated.LeaderPolicy.Transfer;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.KnownLeader;
+import io.herald.persistence.replicated.membership.NodeHealth.Condition;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.LocalReplica;
-import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -36,7 +41,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -50,18 +58,27 @@ import org.slf4j.LoggerFactory;
  * blocks, runs the {@link LeaderRules} of all groups. If no local replica knows a group's leader,
  * this node learns it from the other nodes' statuses. New leaders announce their election.
  *
- * <p>Every voluntary transfer goes through this class. Even a failed transfer restarts the group's
- * topics, so the target node is checked first.
+ * <p>This class carries out the transfers that the {@link LeaderPolicy} decides. Even a failed
+ * transfer restarts the group's topics, so the target is checked first.
  */
 final class RaftLeadership implements Leadership {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLeadership.class);
   private static final long POLL_MILLIS = 250;
 
-  /** The flush timeout if the disk is failing, in which case the flush may never complete. */
+  /**
+   * The flush timeout if the disk is stalled or failing, in which case the flush may never
+   * complete.
+   */
   private static final long FLUSH_MILLIS_FAILING = 100;
 
   /** For how long a node without a replica keeps asking a group's members for their leader. */
   private static final long SEARCH_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  /** How often a transfer checks whether the group has a new leader. */
+  private static final long TRANSFER_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+  /** A leader that steps down stays silent for this many failure detection timeouts. */
+  private static final int SILENT_TIMEOUTS = 3;
 
   /** The pause after a failed transfer. */
   private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(2));
@@ -70,6 +87,8 @@ final class RaftLeadership implements Leadership {
   private final RaftConnections connections;
   private final Contacts contacts;
   private final Supplier<Survey> survey;
+  private final Standings standings;
+  private final Events events;
   private final long electionNanos;
   private final List<Shard> shards = new CopyOnWriteArrayList<>();
   private final ScheduledThreadPoolExecutor thread =
@@ -79,12 +98,20 @@ final class RaftLeadership implements Leadership {
   private volatile PeerStatuses statuses; // null until start() is called
   private volatile KeySpace keys; // maps keys to shards; null until track() is called
   private volatile boolean isLeaving;
-  private volatile boolean isSlow;
   private volatile TransferDamper damper = TransferDamper.detached();
 
   // The following fields are accessed only on the leadership thread.
   private List<Long> announced = List.of(); // each group's last ledConfiguration()
   private Listener listener; // null until listen() is called
+
+  /** Receives the events that change this node's health. Its methods must not block. */
+  interface Events {
+    /** This node has begun to shut down. */
+    void onLeaving();
+
+    /** This node has given up a group because of its links. */
+    void onOutranked();
+  }
 
   private final class Shard {
     final LocalReplica replica;
@@ -92,18 +119,17 @@ final class RaftLeadership implements Leadership {
     volatile Optional<KnownLeader> local = Optional.empty();
     volatile Optional<Leader> leader = Optional.empty();
     volatile Optional<String> problem = Optional.empty();
-    volatile Set<Endpoint> slowerMembers = Set.of();
     long highestEpoch;
     long ledNanos = System.nanoTime(); // when the group last had a known leader
     long certainNanos = ledNanos; // when its leader was last confirmed
     boolean isCertain;
 
-    /** Held during a transfer; guards the backoff. */
+    /** Held during a transfer or a split. */
     final ReentrantLock transferring = new ReentrantLock();
 
     volatile CompletableFuture<Done> split = CompletableFuture.completedFuture(Done.getInstance());
-    int retries;
-    long retryNanos = System.nanoTime();
+    final AtomicInteger retries = new AtomicInteger();
+    volatile long retryNanos = System.nanoTime();
 
     Shard(LocalReplica replica) {
       this.replica = replica;
@@ -114,13 +140,21 @@ final class RaftLeadership implements Leadership {
               () -> replica.group().definition().recoveredMillis(),
               thread);
     }
+
+    void backOff() {
+      retryNanos = System.nanoTime() + BACKOFF.delay(retries.getAndIncrement()).toNanos();
+    }
   }
 
   RaftLeadership(
       ReplicaSettings settings,
       RaftConnections connections,
       Contacts contacts,
-      Supplier<Survey> survey) {
+      Supplier<Survey> survey,
+      Standings standings,
+      Events events) {
+    this.standings = standings;
+    this.events = events;
     this.self = settings.self();
     this.electionNanos = settings.failureAfter().toNanos();
     this.connections = connections;
@@ -146,9 +180,7 @@ final class RaftLeadership implements Leadership {
     List<Shard> added = groups.stream().skip(shards.size()).map(Shard::new).toList();
     shards.addAll(added);
     keys = all;
-    if (isLeaving) {
-      added.forEach(shard -> shard.replica.group().retire());
-    }
+
     thread.execute(
         () -> {
           if (listener != null) {
@@ -212,7 +244,9 @@ final class RaftLeadership implements Leadership {
     for (Shard shard : tracked()) {
       ReplicaGroup group = shard.replica.group();
       boolean isRunning = shard.replica.machine().isPresent() && !closed.isDone();
-      if (shard.rules.update(isRunning && !awaitsParent(shard) ? group.leadingEpoch() : 0)
+      long epoch = isRunning && !awaitsParent(shard) ? group.leadingEpoch() : 0;
+      // A replica that is blocked by its disk may not notice that it has been replaced.
+      if (shard.rules.update(epoch >= shard.highestEpoch ? epoch : 0)
           && group.keys().hasMessages()) {
         damper.onShardLost();
       }
@@ -250,7 +284,7 @@ final class RaftLeadership implements Leadership {
    */
   private void findLeader(Shard shard, Map<Endpoint, NodeStatus> all) {
     ReplicaGroup group = shard.replica.group();
-    boolean knows = shard.local.isPresent() && !group.health().hasBadDisk();
+    boolean knows = shard.local.isPresent() && !condition().hasBadDisk();
     Stream<KnownLeader> reported =
         knows
             ? Stream.empty()
@@ -332,144 +366,232 @@ final class RaftLeadership implements Leadership {
     statuses.request(asked);
   }
 
-  /** Records whether this node has recently been much slower than another member of its groups. */
-  void reportSlow(boolean isSlower) {
-    isSlow = isSlower;
+  private Condition condition() {
+    return standings.ownHealth().condition();
   }
 
-  /** Records the members of a group that would commit much more slowly than this node. */
-  void reportSlowerMembers(int group, Set<Endpoint> members) {
-    if (group < shards.size()) {
-      shards.get(group).slowerMembers = members;
-    }
+  boolean isLeaving() {
+    return isLeaving;
+  }
+
+  /** Whether the local replica of a group is complete, and its disk works. */
+  boolean canLead(LocalReplica replica) {
+    return standings.ownHealthIn(replica).condition().canLead();
   }
 
   @Override
   public boolean acceptsShards() {
-    return !isLeaving
-        && !isSlow
-        && shards.stream()
-            .filter(shard -> shard.local.isPresent())
-            .allMatch(shard -> shard.replica.group().fitness() == Fitness.FIT);
+    return condition().isFit();
   }
 
-  /**
-   * Infers the group's members from the nodes' statuses, because asking Raft could block. A node
-   * counts as a member if its status names a leader for the group, which only members do.
-   */
   @Override
   public List<Endpoint> candidates(int shard) {
-    ReplicaGroup group = shards.get(shard).replica.group();
-    if (!group.keys().hasMessages()) {
-      return List.of();
+    LocalReplica replica = shards.get(shard).replica;
+    return replica.group().keys().hasMessages()
+        ? replica.nodes().stream()
+            .filter(
+                node ->
+                    node.equals(self) || decide(replica, Set.of(), Optional.of(node)).isPresent())
+            .toList()
+        : List.of();
+  }
+
+  private Optional<Transfer> decide(
+      LocalReplica replica, Set<Endpoint> lagging, Optional<Endpoint> proposed) {
+    return standings
+        .of(replica, damper.isLoading())
+        .flatMap(group -> LeaderPolicy.decide(group, lagging, proposed));
+  }
+
+  /** Starts the transfers that the policy requires for this node's groups. Does not block. */
+  void review() {
+    for (Shard shard : tracked()) {
+      if (shard.replica.leads()
+          && System.nanoTime() - shard.retryNanos >= 0
+          && decide(shard.replica, Set.of(), Optional.empty()).isPresent()) {
+        var unused = connections.async(() -> transferUnlessBusy(shard));
+      }
     }
-    ClusterMap map = group.keys().identity().map();
-    Stream<Endpoint> others =
-        statuses.trusted().values().stream()
-            .filter(status -> status.activity().leaders().containsKey(shard))
-            .map(NodeStatus::self)
-            .filter(member -> map.wants(shard, member))
-            .map(RaftMember::node)
-            .filter(node -> !shards.get(shard).slowerMembers.contains(node))
-            .filter(contacts::isAsWellConnected);
-    return Stream.concat(Stream.of(self), others).toList();
   }
 
   @Override
   public CompletionStage<Done> transfer(int shard, Endpoint to) {
-    Shard moved = shards.get(shard);
     return connections.async(
         () -> {
-          List<RaftMember> target =
-              moved.replica.others().stream().filter(other -> other.node().equals(to)).toList();
-          // Load balancing is not urgent enough to interrupt a new member's catch-up.
-          if (moved.replica.group().isAddingMember() || !transferNow(moved, target, false)) {
+          if (!transferNow(shards.get(shard), Optional.of(to))) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
           }
-          LOG.info("Transferred leadership of Raft group {} to {} to balance the load", shard, to);
           return Done.getInstance();
         });
+  }
+
+  /**
+   * Spreads the groups that this node leads over their members, before the load balancer runs.
+   * Blocks, and returns false if the caller should try again.
+   */
+  boolean spread() throws IOException {
+    List<Shard> all = tracked();
+    List<RaftMember> leaders = new ArrayList<>(); // the same on all nodes
+    boolean isSpread = all.stream().noneMatch(shard -> shard.replica.members().isEmpty());
+    for (int number = isSpread ? all.size() - 1 : -1; number >= 0; number--) {
+      LocalReplica replica = all.get(number).replica;
+      RaftMember preferred =
+          Collections.min(
+              replica.members(),
+              Comparator.comparingInt(member -> Collections.frequency(leaders, member)));
+      leaders.add(preferred);
+      if (replica.leads()
+          && replica.group().keys().hasMessages()
+          && !preferred.node().equals(self)) {
+        isSpread &=
+            transferNow(all.get(number), Optional.of(preferred.node()))
+                || !replica.group().isResponsive(preferred);
+      }
+    }
+    return isSpread;
   }
 
   @Override
   public CompletionStage<Done> leave() {
     isLeaving = true;
-    shards.forEach(shard -> shard.replica.group().retire());
+    events.onLeaving();
     return CompletableFuture.allOf(
             shards.stream()
-                .map(all -> connections.async(() -> transferNow(all, all.replica.others(), true)))
+                .map(shard -> connections.async(() -> transferNow(shard, Optional.empty())))
                 .toArray(CompletableFuture<?>[]::new))
         .handle((done, failure) -> Done.getInstance());
   }
 
-  private boolean transferNow(Shard shard, List<RaftMember> targets, boolean acceptsSlow) {
+  /** Waits for a transfer that is running, and then makes the one that the policy returns. */
+  private boolean transferNow(Shard shard, Optional<Endpoint> proposed) throws IOException {
     shard.transferring.lock();
     try {
-      return attempt(shard, targets, acceptsSlow);
+      return attempt(shard, proposed);
     } finally {
       shard.transferring.unlock();
     }
   }
 
-  /**
-   * Transfers a group that this node leads to the first fit target, unless another transfer is
-   * running or has failed recently. Blocks for up to several seconds.
-   *
-   * @param acceptsSlow whether to fall back to a target whose fitness is {@link Fitness#SLOW}
-   * @param reason the text that follows "because" in the log message
-   * @return whether leadership has moved
-   */
-  boolean tryTransfer(int group, List<RaftMember> targets, boolean acceptsSlow, String reason) {
-    Shard shard = shards.get(group);
+  private boolean transferUnlessBusy(Shard shard) throws IOException {
     if (!shard.transferring.tryLock()) {
-      return !shard.split.isDone() && abandonSplit(shard.replica.group(), targets);
+      return !shard.split.isDone() && abandonSplit(shard);
     }
     try {
-      boolean hasMoved =
-          System.nanoTime() - shard.retryNanos >= 0 && attempt(shard, targets, acceptsSlow);
-      if (hasMoved) {
-        LOG.info(
-            "Transferred leadership of Raft group {} to another node because {}", group, reason);
-      }
-      return hasMoved;
+      return attempt(shard, Optional.empty());
     } finally {
       shard.transferring.unlock();
     }
   }
 
   /**
-   * Transfers leadership during the split of a Raft group if this node's disk is failing, because
-   * the split would never complete here. The group's topics have already stopped. The next leader
-   * will know whether the split was committed.
+   * Transfers leadership during the split of a Raft group if this node's disk is sick, because the
+   * split may never complete here. The group's topics have already stopped. The next leader will
+   * know whether the split was committed.
    */
-  private boolean abandonSplit(ReplicaGroup group, List<RaftMember> targets) {
-    return group.health().isDiskFailing()
-        && group
-            .successor(targets, Fitness.FIT)
-            .map(target -> transferTo(group, target).get().exceptionally(failure -> false).join())
-            .orElse(false);
+  private boolean abandonSplit(Shard shard) throws IOException {
+    Optional<Transfer> forced = confirm(shard, Optional.empty()).filter(Transfer::isForced);
+    if (forced.isPresent()) {
+      shard.backOff();
+    }
+    return forced.isPresent() && handOver(shard, forced.get());
   }
 
-  private boolean attempt(Shard shard, List<RaftMember> targets, boolean acceptsSlow) {
-    ReplicaGroup group = shard.replica.group();
-    Optional<RaftMember> target = group.successor(targets, Fitness.FIT);
-    if (target.isEmpty() && acceptsSlow) {
-      target = group.successor(targets, Fitness.SLOW);
-    }
-    if (target.isEmpty()) {
+  /** Makes the transfer that the policy returns, if any. Returns whether leadership has moved. */
+  private boolean attempt(Shard shard, Optional<Endpoint> proposed) throws IOException {
+    Optional<Transfer> confirmed = confirm(shard, proposed);
+    if (confirmed.isEmpty()) {
       return false;
     }
-    boolean hasMoved = resignFor(shard, transferTo(group, target.get()));
-    if (hasMoved) {
-      shard.retries = 0;
-    } else {
-      LOG.info(
-          "Could not transfer leadership of Raft group {} to {}",
-          group.number(),
-          target.get().node());
-      shard.retryNanos = System.nanoTime() + BACKOFF.delay(shard.retries++).toNanos();
+    Transfer transfer = confirmed.get();
+    String reason = describe(transfer.reason(), shard.replica);
+    int number = shard.replica.number();
+    if (!resignFor(shard, () -> connections.async(() -> handOver(shard, transfer)))) {
+      LOG.info("Could not transfer leadership of Raft group {} to {}", number, transfer.to());
+      shard.backOff();
+      return false;
     }
-    return hasMoved;
+    LOG.info("Transferred leadership of Raft group {} to another node because {}", number, reason);
+    shard.retries.set(0);
+    if (EnumSet.of(Reason.CONTACTS, Reason.LATENCY).contains(transfer.reason())
+        && !contacts.isStarting()) {
+      damper.onShardLost();
+      events.onOutranked();
+    }
+    return true;
+  }
+
+  private String describe(Reason reason, LocalReplica replica) {
+    return switch (reason) {
+      case CONDITION -> "this node cannot lead well: " + standings.ownHealthIn(replica).detail();
+      case CONTACTS ->
+          contacts.isStarting()
+              ? "this node is still starting"
+              : "that node has contact with more nodes than this one";
+      case LATENCY -> "that node commits much faster than this one";
+      case REPLICA_MOVE -> "its replica is moving";
+      case BALANCE -> "that balances the leaders";
+    };
+  }
+
+  /**
+   * Asks the policy until its target has all committed entries, and has just reported its health.
+   * Blocks for the target's response.
+   */
+  private Optional<Transfer> confirm(Shard shard, Optional<Endpoint> proposed) throws IOException {
+    LocalReplica replica = shard.replica;
+    ReplicaGroup group = replica.group();
+    Set<Endpoint> lagging = new HashSet<>();
+    Set<Endpoint> confirmed = new HashSet<>();
+    Optional<Transfer> next = decide(replica, lagging, proposed);
+    for (;
+        next.isPresent() && !confirmed.contains(next.get().to());
+        next = decide(replica, lagging, proposed)) {
+      Endpoint target = next.get().to();
+      if (group.isInSync(replica.member(target))) {
+        var unused = statuses.fetch(List.of(target));
+        confirmed.add(target);
+      } else {
+        lagging.add(target);
+      }
+    }
+    // Ratis rejects a transfer during a membership change. Balancing is not urgent enough to
+    // interrupt a new member's catch-up either.
+    return next.filter(
+        transfer ->
+            transfer.isForced()
+                || (group.isStable() && (proposed.isEmpty() || !group.isAddingMember())));
+  }
+
+  /**
+   * Asks Raft for a transfer, and steps down if a forced one fails. Blocks, and returns whether
+   * another node leads. The other nodes' reports count too, because a replica with a stalled disk
+   * cannot store the new term.
+   */
+  private boolean handOver(Shard shard, Transfer transfer) {
+    ReplicaGroup group = shard.replica.group();
+    RaftMember target = shard.replica.member(transfer.to());
+    BooleanSupplier isReplaced =
+        () -> shard.leader.filter(known -> !known.node().equals(self)).isPresent();
+    CompletableFuture<Boolean> asked =
+        connections.async(() -> group.transferLeadership(target)).exceptionally(failure -> false);
+    await(() -> asked.isDone() || isReplaced.getAsBoolean(), Timeouts.RAFT_TRANSFER.toNanos());
+    if (asked.getNow(false) || isReplaced.getAsBoolean()) {
+      return true;
+    } else if (transfer.isForced()) {
+      LOG.info("Cannot transfer leadership of Raft group {}; stepping down", group.number());
+      group.fallSilent(Duration.ofNanos(SILENT_TIMEOUTS * electionNanos));
+      await(isReplaced, SILENT_TIMEOUTS * electionNanos);
+    }
+    return isReplaced.getAsBoolean();
+  }
+
+  private void await(BooleanSupplier condition, long timeoutNanos) {
+    long begun = System.nanoTime();
+    while (!condition.getAsBoolean()
+        && !closed.isDone()
+        && System.nanoTime() - begun < timeoutNanos) {
+      LockSupport.parkNanos(TRANSFER_POLL_NANOS);
+    }
   }
 
   private void prepareTransfer(int group) {
@@ -480,15 +602,11 @@ final class RaftLeadership implements Leadership {
     CompletableFuture.anyOf(prepared, closed).join();
   }
 
-  private Supplier<CompletableFuture<Boolean>> transferTo(ReplicaGroup group, RaftMember target) {
-    return () -> connections.async(() -> group.transferLeadership(target));
-  }
-
   /**
    * Splits a group if this node leads it, the controller has requested the split, and all members
    * are in sync. The group's topics are stopped until the outcome of the split is known. Blocks.
    */
-  void trySplit(int number) {
+  void trySplit(int number) throws IOException {
     Shard shard = shards.get(number);
     if (!shard.transferring.tryLock()) {
       return;
@@ -501,10 +619,9 @@ final class RaftLeadership implements Leadership {
       if (term > 0
           && map.wantsSplit(number)
           && members.size() >= Placement.REPLICATION_FACTOR
-          && group.fitness().countsAsReplica()
+          && group.isStable()
           && !group.isAddingMember()
-          && shard.replica.others().stream()
-              .allMatch(other -> group.successor(List.of(other), Fitness.SLOW).isPresent())) {
+          && canAllLead(shard.replica)) {
         LOG.info("Splitting Raft group {}", number);
         var unused =
             resignFor(
@@ -520,13 +637,29 @@ final class RaftLeadership implements Leadership {
     }
   }
 
+  private boolean canAllLead(LocalReplica replica) throws IOException {
+    for (RaftMember other : replica.others()) {
+      if (!replica.group().isInSync(other)) {
+        return false;
+      }
+    }
+    var unused = statuses.fetch(replica.nodes());
+    return standings
+        .of(replica, false)
+        .filter(
+            group ->
+                group.now().values().stream().filter(each -> each.condition().canLead()).count()
+                    == group.size())
+        .isPresent();
+  }
+
   private boolean resignFor(Shard shard, Supplier<CompletableFuture<Boolean>> transfer) {
     ReplicaGroup group = shard.replica.group();
-    if (group.fitness() == Fitness.FIT) {
+    if (condition().isFit()) {
       prepareTransfer(group.number());
     }
-    long flushMillis =
-        group.health().isDiskFailing() ? FLUSH_MILLIS_FAILING : Timeouts.RAFT_FLUSH.toMillis();
+    boolean isDiskUnusable = condition().hasSickDisk() && !condition().canLead();
+    long flushMillis = isDiskUnusable ? FLUSH_MILLIS_FAILING : Timeouts.RAFT_FLUSH.toMillis();
     var deadline =
         new CompletableFuture<Done>()
             .completeOnTimeout(Done.getInstance(), flushMillis, TimeUnit.MILLISECONDS);

@@ -4,6 +4,7 @@ import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.GroupStatus;
+import io.herald.persistence.replicated.membership.NodeHealth.Condition;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -59,7 +60,7 @@ final class ReplicaMonitor {
   }
 
   /** Updates the measurements from the node statuses that have arrived since the last call. */
-  void measure(Map<Endpoint, NodeStatus> answers, boolean isServing) {
+  void measure(Map<Endpoint, NodeStatus> answers, boolean isServing, Condition own) {
     List<ReplicaSummary> measured = new ArrayList<>();
     List<String> behind = new ArrayList<>();
 
@@ -74,7 +75,7 @@ final class ReplicaMonitor {
               group.number(),
               (number, known) ->
                   known != null && known.id.equals(id) ? known : new Replica(group, id, isServing));
-      measured.add(replica.measure(NodeStatus.parts(answers, id)));
+      measured.add(replica.measure(NodeStatus.parts(answers, id), own.hasSickDisk()));
       replica.problem.ifPresent(behind::add);
     }
     statuses = List.copyOf(measured);
@@ -117,7 +118,7 @@ final class ReplicaMonitor {
       this.group = group;
     }
 
-    ReplicaSummary measure(List<GroupStatus> others) {
+    ReplicaSummary measure(List<GroupStatus> others, boolean hasSickDisk) {
       long now = System.nanoTime();
       Optional<GroupStatus> own = group.part();
       RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
@@ -152,7 +153,7 @@ final class ReplicaMonitor {
           own.map(GroupStatus::committed).orElse(-1L),
           lag.entries(),
           elections,
-          isInSync,
+          isInSync && !hasSickDisk,
           TimeUnit.NANOSECONDS.toSeconds(now - progressedAt));
     }
 

@@ -9,17 +9,20 @@ import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.file.FileStatus;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
+import io.herald.persistence.replicated.disk.ReplicaRestarter;
 import io.herald.persistence.replicated.disk.StartupDiskCheck;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -29,6 +32,9 @@ import io.herald.persistence.replicated.membership.DiskStatus;
 import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.KeySpace;
+import io.herald.persistence.replicated.membership.NodeHealth;
+import io.herald.persistence.replicated.membership.NodeHealth.Condition;
+import io.herald.persistence.replicated.membership.NodeHealth.DiskWait;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.PollSchedule;
@@ -42,7 +48,6 @@ import io.herald.persistence.replicated.raft.RemoteBackupPart;
 import io.herald.persistence.replicated.raft.RemoteReplica;
 import io.herald.persistence.replicated.raft.ReplicaComparison;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
-import io.herald.persistence.replicated.raft.ReplicaGroup.Health;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
@@ -58,10 +63,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -100,7 +107,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private static final long CONTROL_MILLIS = 1000;
   private static final long LOG_MILLIS = 5000;
 
-  private static final int ENDED_CHECKS_MAX = 10_000 / FsyncTimer.INTERVAL_MILLIS;
+  private static final long WATCH_MILLIS = 250;
   private static final long REPAIR_MILLIS = 500;
   private static final long BACKUP_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long LISTING_RETRY_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -118,12 +125,14 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final LocalServer server;
   private final StatusExchange exchange;
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
-  private final DiskMonitor disk = new DiskMonitor(groups, this::diskHasFailed);
+  private final DiskMonitor disk = new DiskMonitor(groups);
+  private final ReplicaRestarter restarter = new ReplicaRestarter();
   private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(groups);
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
   private final Contacts contacts;
-  private final LeaderTransfers transfers;
+  private final HealthMonitor health;
+  private final Standings standings;
   private final StartupProgress startup;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
@@ -131,6 +140,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final ScheduledExecutorService controlling = thread("herald-replica-controller");
   private final ScheduledExecutorService comparing = thread("herald-replica-compare");
   private final ScheduledExecutorService watching = thread("herald-replica-watch");
+  private final ScheduledExecutorService sampling = thread("herald-replica-health");
   private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
   private final ArchiveProofs archiveProofs = new ArchiveProofs();
   private volatile OwnArchive archive = new OwnArchive("", 0);
@@ -163,8 +173,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     this.monitor = new ReplicaMonitor(settings.self(), groups);
     this.contacts =
         new Contacts(settings.self(), () -> requests == null ? Map.of() : statuses.trusted());
-    this.leadership = new RaftLeadership(settings, connections, contacts, this::survey);
-    this.transfers = new LeaderTransfers(settings.self(), leadership, contacts, connections);
+    this.health = new HealthMonitor(settings.cooldown());
+    this.standings =
+        new Standings(settings.self(), server.probes(), health::health, () -> statuses.trusted());
+    this.leadership =
+        new RaftLeadership(
+            settings, connections, contacts, this::survey, standings, new LeadershipEvents());
     this.startup = new StartupProgress(settings.failureAfter());
   }
 
@@ -188,7 +202,11 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     }
     entriesAtStart = FileStatus.list(settings.directory());
     statuses = new PeerStatuses(exchange, identity, this::onStatus);
-    members = new GroupMembership(settings, store, identity, groups, leadership, statuses);
+    members =
+        new GroupMembership(settings, store, identity, groups, leadership, statuses, restarter);
+    if (!checked.claims().isEmpty()) { // a restart
+      health.coolDown(System.nanoTime());
+    }
     controller = new Controller(members, this::survey);
     comparison = new ReplicaComparison(settings.self(), groups, comparing);
     requests =
@@ -201,11 +219,16 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     started.complete(Done.getInstance());
     onIdentityChanged();
     var unusedReports = store.findMissing();
+    startTasks();
+  }
+
+  private void startTasks() {
     repeat(joining, 0, JOIN_MILLIS, new JoinTask()::run);
     repeat(controlling, 0, CONTROL_MILLIS, controller::round);
     repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
     repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
-    repeat(watching, 1000, FsyncTimer.INTERVAL_MILLIS, new WatchTask()::run);
+    repeat(watching, 1000, WATCH_MILLIS, this::watchGroups);
+    repeat(sampling, 0, 1000 / DiskWindow.SAMPLES_PER_SECOND, new HealthTask()::run);
     repeat(monitoring, 0, PollSchedule.TICK.toMillis(), new PeerTask()::run);
     repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
     repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
@@ -271,11 +294,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private NodeStatus ownStatus(Optional<DiskStatus> ownDisk) {
     List<GroupStatus> parts = groups.stream().flatMap(group -> group.part().stream()).toList();
-    Set<Integer> quarantined =
-        groups.stream()
-            .filter(LocalReplica::isQuarantined)
-            .map(LocalReplica::number)
-            .collect(Collectors.toSet());
+    Set<Integer> quarantined = numbers(LocalReplica::isQuarantined);
     return identity
         .current()
         .status(settings.cluster(), settings.zone(), ownDisk, parts, quarantined)
@@ -286,11 +305,15 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     OwnArchive own = archive;
     return new NodeStatus.Activity(
         leadership.localLeaders(),
-        contacts.count(),
+        health.health(),
         contacts.unstable(),
         own.proof(),
-        stopReason().isPresent(),
-        own.id());
+        own.id(),
+        numbers(LocalReplica::hasSuspectTail));
+  }
+
+  private Set<Integer> numbers(Predicate<LocalReplica> which) {
+    return groups.stream().filter(which).map(LocalReplica::number).collect(Collectors.toSet());
   }
 
   /** The latest statuses of all nodes, including this one, which must have joined a cluster. */
@@ -322,9 +345,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     for (ClusterMap.Group group : map.groups().subList(groups.size(), map.groups().size())) {
       LocalReplica replica = replicaOf(group);
       server.attach(replica);
-      if (startup.isAdmitted()) {
-        replica.group().admit();
-      }
+
       if (stopReason().isPresent()) {
         replica.withdraw();
       }
@@ -364,8 +385,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private ReplicaStateMachine createMachine(LocalReplica group) {
-    var machine =
-        new ReplicaStateMachine(store, group.group(), server.budget(), this::diskHasFailed);
+    var machine = new ReplicaStateMachine(store, group.group(), server.budget(), this::onConflict);
     group.machine(machine);
     return machine;
   }
@@ -392,7 +412,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
           fatalReason = startup.isAdmitted() ? Optional.empty() : discover();
         }
         checkAdmitted(fatalReason);
-        identity.flush();
+        store.diskTimer().run("storing the membership in", settings.directory(), identity::flush);
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot join the Raft groups yet", e);
         if (e instanceof IOException
@@ -408,7 +428,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       if (identity.map().wantsSplit(next)
           && groups.get(next).leads()
           && !leadership.damper().isLoading()) {
-        connections.threads().execute(() -> leadership.trySplit(next));
+        var unused =
+            connections.async(
+                () -> {
+                  leadership.trySplit(next);
+                  return Done.getInstance();
+                });
       }
     }
 
@@ -470,16 +495,9 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     private void balanceAtStart() {
       boolean isBalanced = false;
       try {
-        boolean isKnown = groups.stream().noneMatch(group -> group.members().isEmpty());
-        isBalanced = isKnown;
-        for (LocalReplica group : groups) {
-          if (isKnown && group.leads() && group.group().keys().hasMessages()) {
-            isBalanced &= transfers.balance(group, groups);
-          }
-        }
+        isBalanced = leadership.spread();
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot balance Raft leadership yet", e);
-        isBalanced = false;
       }
       startup.onBalancing(isBalanced, System.nanoTime());
     }
@@ -489,9 +507,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     leaderHasChanged();
     if (!startup.isAdmitted()
         && startup.onGroups(groups.stream().map(members::progress).toList(), System.nanoTime())) {
-      groups.forEach(group -> group.group().admit());
       startup.admit();
-      statuses.announce();
+      updateHealth();
     }
     fatalReason.ifPresent(startup::fail);
   }
@@ -547,7 +564,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   void checkDisks() {
     diskStatus = disk.status(space);
-    groups.forEach(transfers::resignIfDamaged);
+    disk.purgeUnreadableLogs();
     disk.repair();
     if (disk.isPeerLowOnSpace()) {
       compareDisks();
@@ -563,44 +580,129 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     groups.forEach(group -> group.group().queue().limitEntryBytes(bytesMax));
   }
 
-  /**
-   * Checks the leaders and the disk, on its own thread because the other tasks can block on I/O.
-   */
-  private final class WatchTask {
-    private final LeaderMonitor leaders =
-        new LeaderMonitor(groups, server.probes(), disk, transfers);
-    private int endedChecks; // consecutive checks that found a group closed by Ratis
+  /** Polls Ratis for what it does not report. May block while the disk is stalled. */
+  private void watchGroups() {
+    for (LocalReplica each : groups) {
+      try {
+        Optional<ReplicaStateMachine> machine = each.machine();
+        if (machine.isPresent() && each.group().refreshLeader()) {
+          each.group().cacheLastEntry();
+          machine.get().resume();
+        }
+      } catch (IOException | RuntimeException e) {
+        LOG.debug("Cannot check Raft group {}", each.number(), e);
+      }
+    }
+  }
+
+  /** Measures this node's health and applies the {@link LeaderPolicy}. Never blocks. */
+  private final class HealthTask {
+    /** A neighbor's report is fresh if it has arrived within this time. */
+    private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
+
+    /** The Raft logs that have entries to fsync, each with its last fsynced index. */
+    private final Map<LocalReplica, Unsynced> unsynced = new HashMap<>();
+
+    private int samples;
+
+    private record Unsynced(OptionalLong after, DiskTimer.Operation waiting) {}
 
     void run() {
-      boolean hasLeft = false;
-      groups.forEach(each -> each.group().queue().expire(System.nanoTime()));
-      for (LocalReplica each : groups) {
-        ReplicaGroup group = each.group();
-        try {
-          if (stopReason().isPresent()) {
-            return;
-          } else if (each.machine().isEmpty()) {
-            continue;
-          } else if (!group.refreshLeader() && !startup.isJoining() && !each.isInTransition()) {
-            if (endedChecks == ENDED_CHECKS_MAX) {
-              stopReplication("its Raft server has closed a group", "Restart this node");
-              return;
-            }
-            hasLeft |= members.isWanted(each); // only a removed replica may close
-            continue;
-          }
-          group.observe(new Health(disk.isFailing(), disk.hasYielded(), lacksArchive));
-          transfers.resignIfUnfit(each);
-          if (each.machine().isPresent()) {
-            each.machine().get().resume();
-          }
-        } catch (IOException | RuntimeException e) {
-          LOG.debug("Cannot check Raft group {}", each.number(), e);
+      long now = System.nanoTime();
+      groups.forEach(each -> each.group().queue().expire(now));
+      groups.forEach(this::timeRaftLog);
+      Set<Endpoint> neighbors = groups.isEmpty() ? Set.of() : members.neighbors();
+      health.sample(
+          TimeUnit.NANOSECONDS.toMillis(store.diskTimer().longestWaitNanos()),
+          neighbors.size(),
+          diskWaits(statuses.trusted(), neighbors),
+          diskWaits(statuses.receivedSince(now - FRESH_NANOS), neighbors));
+      updateHealth();
+      if (++samples % DiskWindow.SAMPLES_PER_SECOND == 0) {
+        standings.round(groups);
+        if (health.health().disk().isMuchLongerThan(NodeHealth.INITIAL.disk())) {
+          statuses.request(neighbors);
         }
       }
-      endedChecks = hasLeft ? endedChecks + 1 : 0;
-      leaders.check();
+      leadership.review();
     }
+
+    private static List<DiskWait> diskWaits(
+        Map<Endpoint, NodeStatus> reports, Set<Endpoint> nodes) {
+      return nodes.stream()
+          .filter(node -> reports.containsKey(node) && !reports.get(node).isDown())
+          .map(node -> reports.get(node).activity().health().disk())
+          .toList();
+    }
+
+    /**
+     * Counts a Raft log whose fsyncs make no progress as a pending disk operation. Ratis reports
+     * only the fsync itself, and not the creation, preallocation or renaming of a segment.
+     */
+    private void timeRaftLog(LocalReplica replica) {
+      OptionalLong after = replica.group().unsyncedAfter();
+      if (unsynced.containsKey(replica) && !unsynced.get(replica).after().equals(after)) {
+        unsynced.remove(replica).waiting().close();
+      }
+      if (after.isPresent() && !unsynced.containsKey(replica)) {
+        unsynced.put(
+            replica,
+            new Unsynced(
+                after, store.diskTimer().begin("writing the Raft log in", replica.files())));
+      }
+    }
+  }
+
+  /** Collects this node's problems into its health, and tells the other nodes of a change. */
+  private void updateHealth() {
+    Map<Condition, String> problems = new EnumMap<>(Condition.class);
+    synchronized (health) { // so that an older list of problems cannot overwrite a newer one
+      monitor.lagging().ifPresent(lag -> problems.put(Condition.CATCHING_UP, lag));
+      if (!startup.isAdmitted()) {
+        problems.put(Condition.STARTING, NodeHealth.INITIAL.detail());
+      }
+      if (lacksArchive) {
+        problems.put(Condition.LACKS_ARCHIVE, "it has not read the --archive of the other nodes");
+      }
+      if (disk.hasYielded()) {
+        problems.put(Condition.DISK_FULL, "its disk is full");
+      }
+      if (leadership.isLeaving()) {
+        problems.put(Condition.STOPPING, "it is stopping");
+      }
+      store
+          .stall()
+          .ifPresent(
+              stall -> problems.put(Condition.DISK_STALLED, "its disk is stalled. " + stall));
+      restarter
+          .failure()
+          .or(disk::failure)
+          .ifPresent(
+              error -> problems.put(Condition.DISK_FAILING, "its disk is failing (" + error + ")"));
+      stopReason().ifPresent(reason -> problems.put(Condition.STOPPED, reason));
+      if (health.update(problems, contacts.nodes(), System.nanoTime())) {
+        statuses.announce();
+      }
+    }
+  }
+
+  private final class LeadershipEvents implements RaftLeadership.Events {
+    @Override
+    public void onLeaving() {
+      if (started.isDone()) {
+        updateHealth();
+      }
+    }
+
+    @Override
+    public void onOutranked() {
+      health.coolDown(System.nanoTime());
+    }
+  }
+
+  /** This node's health, as of a fraction of a second ago. */
+  public NodeHealth health() {
+    return health.health();
   }
 
   /** Measures the replicas' lag, and keeps the statuses of the other nodes current. */
@@ -614,7 +716,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       }
       long since = measuredNanos;
       measuredNanos = System.nanoTime();
-      monitor.measure(statuses.receivedSince(since), startup.isComplete());
+      monitor.measure(statuses.receivedSince(since), startup.isComplete(), health().condition());
       members.observe();
       Set<Endpoint> neighbors = members.neighbors();
       boolean isController = controller.isActive();
@@ -658,7 +760,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   @Override
   public boolean isDiskSlow() {
-    return disk.isSlow();
+    return health().condition().hasSickDisk();
   }
 
   @Override
@@ -688,24 +790,16 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return group(persistenceId).nodes();
   }
 
-  void diskHasFailed(Throwable failure) {
-    Throwable cause = failure;
-    while (cause.getCause() != null) { // Ratis wraps the disk error, so find the root cause
-      cause = cause.getCause();
-    }
+  /** Stops replication, because following a leader would discard data that only this node has. */
+  void onConflict(String reason) {
+    Incident.DISK_DAMAGE.report();
     stopReplication(
-        "its disk is failing (" + cause.getMessage() + ")",
-        "Free up space or replace the disk, then restart this node");
+        ("this node has stopped replicating because %s. Other disks have lost acknowledged data, and this node may have the only copy. Its data is unchanged;"
+                + " see \"A node has stopped replicating\" in docs/guide/replication.md")
+            .formatted(reason));
   }
 
   /** Stops Raft on this node; the others continue if they form a quorum. */
-  private void stopReplication(String reason, String advice) {
-    stopReplication(
-        ("this node has stopped replicating because %s. The other nodes stay"
-                + " available if they form a majority. %s")
-            .formatted(reason, advice));
-  }
-
   private void stopReplication(String message) {
     if (!syncing.isShutdown() && stopReason.compareAndSet(null, message)) {
       LOG.error("{}", message);
@@ -822,9 +916,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return monitor.statuses();
   }
 
-  /** A message if this node lags too far to keep a quorum should another node fail; else empty. */
-  public Optional<String> lagReason() {
-    return monitor.lagging();
+  /** A message if this node's disk is sick, or if it lags too far to keep a quorum; else empty. */
+  public Optional<String> unreadyReason() {
+    NodeHealth now = health();
+    return now.condition().hasSickDisk()
+        ? Optional.of(
+            "this node cannot lead, because " + now.detail() + ". Do not stop another node")
+        : monitor.lagging();
   }
 
   /** The reason why this node cannot forward requests to other leaders; empty if it can. */
@@ -1013,6 +1111,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     monitoring.shutdown();
     comparing.shutdownNow();
     watching.shutdownNow();
+    sampling.shutdown();
     groups.forEach(group -> group.group().close());
     try (connections) {
       if (server.hasStarted()) {

@@ -74,6 +74,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         LOG_BYTES,
         Duration.ofSeconds(3),
         replaceAfter,
+        Duration.ZERO,
         false,
         disk -> {});
   }
@@ -99,6 +100,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         logBytes,
         failureAfter,
         Duration.ZERO,
+        Duration.ZERO,
         false,
         disk -> {});
   }
@@ -119,6 +121,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         LOG_BYTES,
         Duration.ofSeconds(3),
         Duration.ZERO,
+        Duration.ZERO,
         false,
         disk -> disk.stallWhile(condition));
   }
@@ -131,6 +134,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       long logBytes,
       Duration failureAfter,
       Duration replaceAfter,
+      Duration cooldown,
       boolean rejoins,
       Consumer<FaultyStorage> beforeStart)
       throws IOException {
@@ -146,6 +150,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 directory.resolve("raft"),
                 failureAfter,
                 replaceAfter,
+                cooldown,
                 rejoins,
                 changeBytesMax,
                 logBytes,
@@ -175,7 +180,24 @@ final class Machine implements AutoCloseable, Leadership.Listener {
         LOG_BYTES,
         Duration.ofSeconds(3),
         Duration.ZERO,
+        Duration.ZERO,
         true,
+        disk -> {});
+  }
+
+  /** A machine whose cooldown after a restart outlasts the test. */
+  static Machine coolingDown(Path directory, Endpoint self, List<Endpoint> members)
+      throws IOException {
+    return new Machine(
+        directory,
+        self,
+        members,
+        1 << 20,
+        LOG_BYTES,
+        Duration.ofSeconds(3),
+        Duration.ZERO,
+        Duration.ofDays(1),
+        false,
         disk -> {});
   }
 

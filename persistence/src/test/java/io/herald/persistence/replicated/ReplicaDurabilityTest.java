@@ -67,7 +67,10 @@ class ReplicaDurabilityTest extends ThreeMachines {
       store(3, "three");
       // An fsync by another thread might only have been faster than the acknowledgment.
       assertThat(replicas.stream().map(trace.completed()::in))
-          .allMatch(disk -> disk.hasInOneThread("write " + SEGMENT, "fsync " + SEGMENT));
+          .allMatch(
+              disk ->
+                  disk.hasInOneThread(
+                      "write " + SEGMENT, "fsync " + SEGMENT, "write /sm/progress"));
       awaitMarkAfterStore(trace, replicas.get(0));
     }
   }

@@ -16,12 +16,10 @@ import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.KeySpace;
-import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.LiveFiles;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -178,17 +176,17 @@ class ReplicasTest extends ThreeMachines {
     Replicas full = machines[0].replicas();
     Await.until("another machine leads", () -> home(ID) != 0);
     assertThat(trouble(full)).get().asString().contains("damaged");
-    assertThat(isFit(0, ID)).isFalse();
+
     // Nothing is damaged in the other groups, but their topics could not store anything either.
     for (int group = 1; group <= machines.length; group++) {
       String id = idIn(group);
-      Await.until("group " + group + " has left it", () -> home(id) != 0 && !isFit(0, id));
+      Await.until("group " + group + " has left it", () -> home(id) != 0 && !isFit(0));
     }
 
     machines[0].disk().fullAfter(Long.MAX_VALUE);
     awaitAllOrNothing(machines[0], "one", "two", "three");
     Await.until("it has no trouble any more", full::unavailableReason, Optional::isEmpty);
-    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(0, ID));
+    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(0));
   }
 
   @Test
@@ -197,12 +195,12 @@ class ReplicasTest extends ThreeMachines {
     lead(0);
     PeerDisks full = machines[0].replicas().peerDisks();
     Await.until("it knows of their room", () -> full.failOverIf(true, 1));
-    Await.until("another machine leads", () -> home(ID) != 0 && !isFit(0, ID));
+    Await.until("another machine leads", () -> home(ID) != 0 && !isFit(0));
 
     assertThat(full.failOverIf(true, 1L << 50)).as("it stays so").isTrue();
     assertThat(full.failOverIf(false, 1)).isFalse();
     assertThat(full.failOverIf(true, 1L << 50)).isFalse();
-    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(0, ID));
+    Await.until(() -> "it is fit again", UNTIL_FIT, () -> isFit(0));
 
     stop(2);
     Await.until(
@@ -266,9 +264,8 @@ class ReplicasTest extends ThreeMachines {
     }
   }
 
-  private boolean isFit(int machine, String id) {
-    DiskMonitor disk = (DiskMonitor) machines[machine].replicas().peerDisks();
-    return disk.machines().get(machines[machine].shardOf(id)).fitness() == Fitness.FIT;
+  private boolean isFit(int machine) {
+    return machines[machine].replicas().health().condition().isFit();
   }
 
   /** Its problem, ignoring elections, which a busy machine can trigger at any time. */
@@ -284,11 +281,11 @@ class ReplicasTest extends ThreeMachines {
     store(1, "one");
     lead(0);
     Replicas broken = machines[0].replicas();
-    broken.diskHasFailed(new IOException("Log already failed", new IOException("no disk")));
+    broken.onConflict("of a test");
     assertThat(broken.unavailableReason())
         .get()
         .asString()
-        .contains("its disk is failing (no disk)");
+        .contains("stopped replicating because of a test");
 
     Await.until(() -> "another machine leads", LIMIT, () -> home(ID) != 0);
     store(2, "two");
@@ -470,13 +467,13 @@ class ReplicasTest extends ThreeMachines {
     int leader = home(ID);
     int follower = (leader + 1) % machines.length;
     Replicas replicas = machines[follower].replicas();
-    Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.unreadyReason().isEmpty());
 
     awaitEvents(
         machines[follower], "one"); // otherwise the next write would be queued instead of blocking
     machines[follower].disk().stall();
     store(2, "two");
-    Await.until("it lags", LIMIT, replicas::lagReason, Optional::isPresent);
+    Await.until("it lags", LIMIT, replicas::unreadyReason, Optional::isPresent);
     ReplicaSummary stalled =
         Await.until(
             "it is stalled",
@@ -489,7 +486,7 @@ class ReplicasTest extends ThreeMachines {
     assertThat(stalled.elections()).isPositive();
 
     machines[follower].disk().resume();
-    Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.unreadyReason().isEmpty());
   }
 
   private boolean isInSync(int machine) {

@@ -1,9 +1,11 @@
 package io.herald.persistence.replicated.disk;
 
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
+import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.membership.DiskStatus;
 import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.KeySpace;
@@ -14,6 +16,7 @@ import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.status.PeerDisks;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -22,7 +25,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -36,7 +38,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class DiskMonitor implements PeerDisks {
   private static final Logger LOG = LoggerFactory.getLogger(DiskMonitor.class);
-  private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /** Damage to a log is reported after this time, even if no repair has been able to start. */
   private static final long REPORT_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -107,30 +108,31 @@ public final class DiskMonitor implements PeerDisks {
   private volatile Optional<DiskPoll> polled = Optional.empty();
   private final Map<LocalReplica, Committed> committed = new HashMap<>(); // polling thread only
   private final Map<Integer, Long> deletedBytes = new ConcurrentHashMap<>(); // by group
-  private final Consumer<Throwable> onRepairFailure;
   private boolean wasOtherShort; // a peer was low on space at the last poll; polling thread only
-  private long failingSince; // repair thread only; 0 while the disk is healthy
+  private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1)); // repair thread only
   private long intactNanos = System.nanoTime(); // last time all logs were intact; repair thread
-  private volatile boolean hasRepairFailed; // the last repair failed with a local disk error
-  private volatile boolean hasSyncFailed; // the last sync failed with a local disk error
+  private volatile Optional<String> repairError = Optional.empty(); // of the last repair
+  private volatile Optional<String> syncError = Optional.empty(); // of the last sync
   private volatile boolean hasYielded; // topics were failed over because the disk is full
-  private volatile boolean hangs;
-  private volatile boolean isSlow;
   private volatile long reserveBytes;
   private volatile long othersFreeBytes; // the free space of the fullest peer; 0 prevents failover
 
-  /** {@code onRepairFailure} is called when repairs have been failing for a minute. */
-  public DiskMonitor(List<LocalReplica> groups, Consumer<Throwable> onRepairFailure) {
+  public DiskMonitor(List<LocalReplica> groups) {
     this.groups = groups;
-    this.onRepairFailure = onRepairFailure;
   }
 
   public List<ReplicaStateMachine> machines() {
     return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
-  public boolean isFailing() {
-    return hasRepairFailed || hasSyncFailed || hangs;
+  /** The disk error with which the last repair or sync has failed; empty if both succeeded. */
+  public Optional<String> failure() {
+    return repairError.or(() -> syncError);
+  }
+
+  /** Describes the root cause of an error, because Ratis wraps disk errors. */
+  static String describe(Throwable error) {
+    return error.getCause() == null ? FileErrors.describe(error) : describe(error.getCause());
   }
 
   /** Whether topics are failing over because this disk is full. The node keeps replicating. */
@@ -138,28 +140,12 @@ public final class DiskMonitor implements PeerDisks {
     return hasYielded;
   }
 
-  /** Records whether a local fsync is stalled while other nodes are faster. */
-  public void reportStalled(boolean isStalled) {
-    hangs = isStalled;
-  }
-
-  /** Records whether this disk has recently been much slower than those of the other nodes. */
-  public void reportSlow(boolean isSlower) {
-    isSlow = isSlower;
-  }
-
-  public boolean isSlow() {
-    return isSlow;
-  }
-
   public Optional<DiskStatus> status(DiskSpace space) {
     boolean compresses = space.compression().isPending(); // must be read before freeBytes()
     long free = Math.min(space.freeBytes(), Long.MAX_VALUE / 2); // avoids overflow in sums
     return space.absence().isPresent()
         ? Optional.empty()
-        : Optional.of(
-            new DiskStatus(
-                space.totalBytes(), free, reserveBytes, !isFailing() && !hasYielded, compresses));
+        : Optional.of(new DiskStatus(space.totalBytes(), free, reserveBytes, compresses));
   }
 
   /** The free space that the other nodes need before topics fail over from a full disk. */
@@ -250,7 +236,11 @@ public final class DiskMonitor implements PeerDisks {
         : members.stream()
             .flatMap(List::stream)
             .filter(node -> !node.equals(self))
-            .map(node -> disk(answers, node).filter(DiskStatus::takesTopics))
+            .map(
+                node ->
+                    disk(answers, node)
+                        .filter(
+                            any -> !answers.get(node).activity().health().condition().hasBadDisk()))
             .mapToLong(disk -> disk.map(DiskStatus::freeBytes).orElse(0L))
             .min()
             .orElse(0);
@@ -337,33 +327,43 @@ public final class DiskMonitor implements PeerDisks {
 
   /** Fsyncs the store so that the Raft log need not be replayed and can be purged. */
   public void makeDurable() {
-    boolean hasFailed = false;
+    Optional<String> error = Optional.empty();
     for (ReplicaStateMachine machine : machines()) {
       try {
         machine.makeDurable();
         machine.purgeLog();
       } catch (IOException | RuntimeException e) {
         if (machines().contains(machine)) { // otherwise its replica has just been deleted
-          hasFailed |= e instanceof IOException;
+          error = e instanceof IOException ? Optional.of(describe(e)) : error;
           LOG.warn("Cannot sync the store to disk; retrying: {}", e.toString());
         }
       }
     }
-    hasSyncFailed = hasFailed;
+    syncError = error;
+  }
+
+  /** Purges the Raft logs that a leader on this node has found unreadable. */
+  public void purgeUnreadableLogs() {
+    for (ReplicaStateMachine machine : machines()) {
+      try {
+        machine.purgeIfUnreadable();
+      } catch (IOException | RuntimeException e) {
+        LOG.debug("Cannot purge an unreadable Raft log yet", e);
+      }
+    }
   }
 
   /** Repairs damaged logs by copying them from other nodes. */
   public void repair() {
     if (machines().stream().allMatch(ReplicaStateMachine::isIntact)) {
       intactNanos = System.nanoTime();
-      failingSince = 0;
-      hasRepairFailed = false;
+      repairError = Optional.empty();
       return;
     }
     if (System.nanoTime() - intactNanos > REPORT_NANOS) {
       machines().forEach(ReplicaStateMachine::reportDamage);
     }
-    boolean hasFailed = false;
+    Optional<String> error = Optional.empty();
     for (LocalReplica group : groups) {
       try {
         boolean isKnown =
@@ -372,20 +372,16 @@ public final class DiskMonitor implements PeerDisks {
           group.machine().get().repair(group.others());
         }
       } catch (IOException e) {
-        hasFailed = true;
-        if (failingSince == 0) {
-          failingSince = System.nanoTime();
+        error = Optional.of(describe(e));
+        if (failureLog.allows(System.nanoTime())) {
           LOG.warn(
-              "Cannot repair this node's replica because its disk is failing ({});"
-                  + " retrying for a minute",
-              e.getMessage());
-        } else if (System.nanoTime() - failingSince > TIMEOUT_NANOS) {
-          onRepairFailure.accept(e);
+              "Cannot repair this node's replica because its disk is failing ({}); retrying",
+              error.get());
         }
       } catch (RuntimeException e) {
         LOG.debug("Cannot repair Raft group {} yet", group.number(), e);
       }
     }
-    hasRepairFailed = hasFailed;
+    repairError = error;
   }
 }

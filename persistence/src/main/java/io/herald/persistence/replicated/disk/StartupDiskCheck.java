@@ -35,6 +35,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -287,18 +288,14 @@ public record StartupDiskCheck(
     if (RaftFiles.hasNeverStarted(group)) {
       RaftFiles.deleteAll(group);
     }
-    RaftFiles.restoreVote(group);
-    AppliedState applied = AppliedState.read(group);
-    Map<String, Long> lengths = new HashMap<>(applied.lengths());
+    Map<String, Long> lengths = new HashMap<>(AppliedState.read(group).lengths());
     lengths.keySet().removeIf(isMine.negate()); // the group may have split since
 
     // Skip the length check for store logs that a later Raft entry purges, because they
     // may have been deleted already.
     long last =
-        StoredEntry.readAll(
+        checkFiles(
             group,
-            applied,
-            applied.index(),
             entry ->
                 entry
                     .proposal()
@@ -308,7 +305,33 @@ public record StartupDiskCheck(
     return last;
   }
 
-  private void quarantine(int number, Path group, String reason) throws IOException {
+  /**
+   * Checks the Raft files of a stopped replica, and cuts off an unreadable end of its log.
+   *
+   * @param unapplied receives the entries that may not be in the store yet
+   * @return the index of the last Raft entry, or −1 if there is none
+   * @throws RaftFiles.DamagedException if data is missing that is known to have been fsynced
+   */
+  static long checkFiles(Path group, Consumer<StoredEntry> unapplied) throws IOException {
+    RaftFiles.restoreVote(group);
+    AppliedState applied = AppliedState.read(group);
+    long last = StoredEntry.readAll(group, applied, applied.index(), unapplied);
+    try {
+      RaftFiles.checkTail(group);
+    } catch (RaftFiles.DamagedException tornOrCorrupt) {
+      LOG.warn(
+          "The Raft log in {} is unreadable after entry {}, because of a power failure or"
+              + " corruption. Until it has heard from a leader, this replica votes only if all"
+              + " members respond",
+          group,
+          last);
+      RaftFiles.suspectTail(group);
+    }
+    RaftFiles.discardAfter(group, last);
+    return last;
+  }
+
+  static void quarantine(int number, Path group, String reason) throws IOException {
     Incident.DISK_DAMAGE.report();
     LOG.warn(
         "This node's replica of Raft group {} is damaged: {}. It rejoins the group and catches up"
@@ -321,7 +344,7 @@ public record StartupDiskCheck(
     } else {
       Files.createDirectories(RaftFiles.quarantine(group));
     }
-    PrivateDirectory.sync(settings.directory());
+    PrivateDirectory.sync(group.getParent());
   }
 
   private List<Path> files(DiskIdentity own) {

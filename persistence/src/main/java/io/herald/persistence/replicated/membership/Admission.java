@@ -349,18 +349,10 @@ public final class Admission {
       List<RaftMember> known,
       List<Endpoint> seeds,
       Map<Endpoint, NodeStatus> answers) {
-    List<RaftMember> members =
-        Stream.concat(
-                Stream.of(known),
-                answers.values().stream()
-                    .flatMap(answer -> answer.parts().stream())
-                    .filter(part -> part.number() == number)
-                    .map(GroupStatus::members))
-            .filter(each -> !each.isEmpty())
-            .findFirst()
-            .orElseGet(() -> seeds.stream().map(seed -> new RaftMember("", seed)).toList());
+    List<RaftMember> members = presumedMembers(number, known, seeds, answers);
     List<Endpoint> silent = new ArrayList<>();
     List<Endpoint> renewed = new ArrayList<>();
+    List<Endpoint> suspect = new ArrayList<>();
     for (RaftMember member : members) {
       NodeStatus answer =
           member.node().equals(own.self().node()) ? own : answers.get(member.node());
@@ -369,9 +361,29 @@ public final class Admission {
       } else if (answer.quarantined().contains(number)
           || (!member.disk().isEmpty() && !member.equals(answer.self()))) {
         renewed.add(member.node());
+      } else if (answer.activity().suspectTails().contains(number)) {
+        suspect.add(member.node());
       }
     }
+    int voters = members.size() - silent.size() - renewed.size() - suspect.size();
+    if (!silent.isEmpty() && !suspect.isEmpty() && 2 * voters <= members.size()) {
+      return "Waiting for %s, which may have data that the running nodes lack: the end of the Raft log is unreadable on %s"
+          .formatted(names(silent, " and "), names(suspect, " and "));
+    }
     return whyNoLeader(members.size(), silent, renewed);
+  }
+
+  private static List<RaftMember> presumedMembers(
+      int number, List<RaftMember> known, List<Endpoint> seeds, Map<Endpoint, NodeStatus> answers) {
+    return Stream.concat(
+            Stream.of(known),
+            answers.values().stream()
+                .flatMap(answer -> answer.parts().stream())
+                .filter(part -> part.number() == number)
+                .map(GroupStatus::members))
+        .filter(each -> !each.isEmpty())
+        .findFirst()
+        .orElseGet(() -> seeds.stream().map(seed -> new RaftMember("", seed)).toList());
   }
 
   private static String whyNoLeader(int members, List<Endpoint> silent, List<Endpoint> renewed) {

@@ -7,11 +7,9 @@ import io.herald.persistence.journal.DiskSpace.Level;
  * The status of a node's disk.
  *
  * @param reserveBytes the space that the node keeps free
- * @param takesTopics whether the disk is healthy, so that topics can fail over to this node
  * @param compresses whether compression may soon free space
  */
-public record DiskStatus(
-    long totalBytes, long freeBytes, long reserveBytes, boolean takesTopics, boolean compresses) {
+public record DiskStatus(long totalBytes, long freeBytes, long reserveBytes, boolean compresses) {
   public Level level(Endpoint node) {
     return new Level(node.toString(), freeBytes, reserveBytes, compresses);
   }

@@ -45,20 +45,35 @@ public record NodeStatus(
    * The part of a node's status that exists only while the node is running.
    *
    * @param leaders the leader of each Raft group, as far as the node knows
-   * @param contacts the number of peers that the node reaches on both the Raft and cluster ports
    * @param unstable the peers to which the node's connections keep breaking
    * @param archiveProof evidence of which archive the node can read; empty if it can read none
-   * @param stopped whether the node has stopped replicating until its next restart
    * @param archiveId the ID of the archive that the node last read; 0 if it has read none
+   * @param suspectTails the groups whose Raft log on this node may have lost its last entries. Such
+   *     a replica votes only once all members have reported their logs
    */
   public record Activity(
       Map<Integer, KnownLeader> leaders,
-      int contacts,
+      NodeHealth health,
       Set<Endpoint> unstable,
       String archiveProof,
-      boolean stopped,
-      int archiveId) {
-    static final Activity NONE = new Activity(Map.of(), 0, Set.of(), "", false, 0);
+      int archiveId,
+      Set<Integer> suspectTails) {
+    static final Activity NONE =
+        new Activity(Map.of(), NodeHealth.INITIAL, Set.of(), "", 0, Set.of());
+  }
+
+  /** Whether the node responds, but does not replicate. */
+  public boolean isDown() {
+    return activity.health().condition().isDown();
+  }
+
+  /** The node's health as a member of a group, which includes damage to that replica. */
+  public NodeHealth healthIn(ClusterMap.Group group) {
+    boolean isDamaged =
+        quarantined.contains(group.number())
+            || parts.stream()
+                .anyMatch(part -> part.id().equals(group.id()) && !part.content().complete());
+    return isDamaged ? activity.health().damaged() : activity.health();
   }
 
   public NodeStatus with(Activity now) {

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.membership;
 
 import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.membership.NodeHealth.Condition;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -326,7 +327,7 @@ public final class Placement {
    */
   private void checkArchives() {
     for (Endpoint node : withoutArchive) {
-      if (survey.statuses().get(node).activity().contacts() > 0) {
+      if (survey.statuses().get(node).activity().health().contacts().size() > 0) {
         warnings.add(
             ("Node %s has not read the --archive that the other nodes use,"
                     + " so it leads a Raft group only if no other node can."
@@ -412,7 +413,7 @@ public final class Placement {
   private boolean isHealthy(Endpoint node) {
     return survey
         .disk(node)
-        .filter(DiskStatus::takesTopics)
+        .filter(any -> survey.isUp(node) && survey.condition(node) != Condition.DISK_FULL)
         .map(disk -> disk.level(node))
         .filter(level -> level.freeBytes() > 0 && !level.isExhausted())
         .isPresent();

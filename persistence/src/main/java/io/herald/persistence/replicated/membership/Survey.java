@@ -4,6 +4,7 @@ import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.config.Endpoint;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -170,7 +171,40 @@ public final class Survey {
 
   /** Whether a node responds and has not stopped replicating. */
   boolean isUp(Endpoint node) {
-    return statuses.containsKey(node) && !statuses.get(node).activity().stopped();
+    return statuses.containsKey(node) && !statuses.get(node).isDown();
+  }
+
+  /** The condition of a node that responds. */
+  NodeHealth.Condition condition(Endpoint node) {
+    return statuses.get(node).activity().health().condition();
+  }
+
+  /**
+   * The most recent Raft log that the given members have of a group. Every committed entry is in
+   * that log, unless all of its copies are lost.
+   *
+   * @return empty until each of the members has reported its log, or that it has none
+   */
+  public Optional<GroupStatus.Content> mostRecentLog(int group, List<RaftMember> members) {
+    List<GroupStatus.Content> logs = new ArrayList<>(List.of(GroupStatus.Content.UNKNOWN));
+    for (RaftMember member : members) {
+      Optional<GroupStatus> part =
+          parts(group).stream().filter(each -> each.self().equals(member)).findFirst();
+      if (part.isEmpty() && mayHaveLog(member, group)) {
+        return Optional.empty();
+      }
+      part.ifPresent(its -> logs.add(its.content()));
+    }
+    return logs.stream().max(GroupStatus.Content.BY_RECENCY);
+  }
+
+  private boolean mayHaveLog(RaftMember member, int group) {
+    NodeStatus node = statuses.get(member.node());
+    return node == null
+        ? !map.removed().contains(member)
+        : node.self().equals(member)
+            && !node.quarantined().contains(group)
+            && claim(node, group).isPresent();
   }
 
   Optional<Claim> claim(NodeStatus node, int group) {
@@ -182,6 +216,11 @@ public final class Survey {
   private boolean canVote(RaftMember member, int group) {
     NodeStatus node = statuses.get(member.node());
     if (!isUp(member.node()) || !node.self().equals(member) || node.quarantined().contains(group)) {
+      return false;
+    }
+    if (node.activity().suspectTails().contains(group)
+        && leader(group).isEmpty()
+        && mostRecentLog(group, presumedMembers(group)).isEmpty()) {
       return false;
     }
     return parts(group).stream().anyMatch(part -> part.self().equals(member) && votes(part))

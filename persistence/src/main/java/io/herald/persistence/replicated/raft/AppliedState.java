@@ -25,18 +25,25 @@ import org.apache.ratis.server.storage.RaftStorageDirectory;
  *  8  term      8
  * 16  index     8
  * 24  {@link Lengths}, and the catch-up index (8)
+ *     then to the end of the file: a term (8) and its first index (8)
  * </pre>
  *
  * @param term the term of the last entry that is durable in the store
  * @param index the index of that entry; −1 if there is none
  * @param lengths the minimum expected highest sequence number of each log, by persistence ID
  * @param catchUpIndex the target index of the latest {@link CatchUp}; −1 if there was none
+ * @param termStarts the index of the first entry of each recent term, which outlives the Raft log
  */
-public record AppliedState(long term, long index, Map<String, Long> lengths, long catchUpIndex) {
+public record AppliedState(
+    long term,
+    long index,
+    Map<String, Long> lengths,
+    long catchUpIndex,
+    Map<Long, Long> termStarts) {
   private static final String FILE = "applied";
 
   public static AppliedState initial() {
-    return new AppliedState(0, -1, Map.of(), -1);
+    return new AppliedState(0, -1, Map.of(), -1, Map.of());
   }
 
   /**
@@ -56,15 +63,22 @@ public record AppliedState(long term, long index, Map<String, Long> lengths, lon
       long term = in.readLong();
       long index = in.readLong();
       Map<String, Long> lengths = Lengths.from(in).byId();
-      return new AppliedState(term, index, lengths, in.readLong());
+      long catchUpIndex = in.readLong();
+      Map<Long, Long> termStarts = new HashMap<>();
+      while (in.available() > 0) {
+        termStarts.put(in.readLong(), in.readLong());
+      }
+      return new AppliedState(term, index, lengths, catchUpIndex, termStarts);
     }
   }
 
   /** Replaces the state in a group's directory, atomically and durably. */
   public void write(Path group) throws IOException {
     byte[] logs = new Lengths(index, lengths).toBytes();
-    ByteBuffer content = ByteBuffer.allocate(4 * Long.BYTES + logs.length);
+    ByteBuffer content =
+        ByteBuffer.allocate((4 + 2 * termStarts.size()) * Long.BYTES + logs.length);
     content.putLong(0).putLong(term).putLong(index).put(logs).putLong(catchUpIndex);
+    termStarts.forEach((each, first) -> content.putLong(each).putLong(first));
     content.putLong(0, checksum(content.array()));
     Path file = file(group);
     Files.createDirectories(file.getParent());
@@ -89,7 +103,7 @@ public record AppliedState(long term, long index, Map<String, Long> lengths, lon
   AppliedState catchingUp(long toIndex, Collection<String> obsolete) {
     Map<String, Long> kept = new HashMap<>(lengths);
     obsolete.forEach(kept::remove);
-    return new AppliedState(term, index, kept, toIndex);
+    return new AppliedState(term, index, kept, toIndex, termStarts);
   }
 
   /**

@@ -11,6 +11,7 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -82,6 +83,7 @@ public final class LocalReplica {
   private volatile Admission.Step step =
       Admission.Step.WAIT; // the last step chosen while there was a leader
   private volatile boolean hasWithdrawn;
+  private volatile boolean isSuspended;
   private long formerBytes; // bytes applied by earlier state machines; guarded by this
   private long updatedNanos = System.nanoTime(); // the last successful update or warning
   private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
@@ -103,7 +105,8 @@ public final class LocalReplica {
     this.isQuarantined = entriesAtStart.contains(RaftFiles.quarantine(files()));
   }
 
-  private Path files() {
+  /** The directory of this replica's Raft files. */
+  public Path files() {
     return directory.resolve(group.definition().id().toString());
   }
 
@@ -250,16 +253,64 @@ public final class LocalReplica {
   }
 
   /**
-   * Whether this replica is joining or leaving the group. Ratis closes such a replica if the leader
-   * fails, but the next leader may need its vote, so {@link #update} restarts it.
+   * Whether this replica must restart, because a write to its files has failed or Ratis has closed
+   * it. Ratis also closes a joining or leaving replica if the leader fails, although the next
+   * leader may need its vote.
    */
-  public boolean isInTransition() throws IOException {
-    return !isMember()
-        || !division().getRaftConf().getCurrentPeers().contains(RaftPeers.peer(self));
+  public boolean hasFailed() throws IOException {
+    if (hasWithdrawn || machine.isEmpty() || !isJoined()) {
+      return false;
+    }
+    return diskError().isPresent() || division().getInfo().getLifeCycleState().isClosingOrClosed();
   }
 
-  private boolean isClosed() throws IOException {
-    return division().getInfo().getLifeCycleState().isClosingOrClosed();
+  /** The error of a failed write to the files of the running replica; empty if there is none. */
+  public Optional<Throwable> diskError() throws IOException {
+    return machine.isPresent() && RatisInternals.hasUnsavedTerm(division())
+        ? Optional.of(new IOException("the vote could not be written"))
+        : machine.flatMap(ReplicaStateMachine::diskError);
+  }
+
+  /**
+   * Stops a replica that {@link #hasFailed}, until {@link #resume}. It remains a member.
+   *
+   * @return the last entry of the last successful fsync of its Raft log
+   */
+  public long suspend() throws IOException {
+    synchronized (founding) {
+      ReplicaStateMachine failed = machine.orElseThrow();
+      isSuspended = true;
+      stopGroup();
+      return failed.syncedIndex();
+    }
+  }
+
+  public boolean isSuspended() {
+    return isSuspended && !hasWithdrawn;
+  }
+
+  /** Starts a suspended replica from its files. */
+  public void resume() throws IOException {
+    startGroup(List.of());
+    isSuspended = false;
+  }
+
+  /** Records that the files of a suspended replica were found damaged, and have been moved away. */
+  public void onQuarantined() {
+    isQuarantined = true;
+    isSuspended = false;
+  }
+
+  /** See {@link RaftFiles#hasSuspectTail}. */
+  public boolean hasSuspectTail() {
+    return machine.filter(ReplicaStateMachine::hasSuspectTail).isPresent();
+  }
+
+  /** The other nodes in this replica's own configuration, even if it is not a member itself. */
+  public List<RaftMember> otherVoters() {
+    return part(false).map(GroupStatus::members).orElse(members()).stream()
+        .filter(each -> !each.equals(self))
+        .toList();
   }
 
   /** Whether the local replica is damaged and waiting to be removed from the group. */
@@ -346,10 +397,7 @@ public final class LocalReplica {
     if (!mayChange()) {
       return;
     }
-    if (isJoined() && isInTransition() && isClosed()) {
-      stopGroup();
-      startGroup(List.of());
-    }
+
     Admission.Step next = nextStep(others);
     if (changesReplica(next)) {
       next = nextStep(refetch.get());
@@ -396,7 +444,7 @@ public final class LocalReplica {
   }
 
   private boolean mayChange() {
-    return !hasWithdrawn && !isSuperseded() && identity.current().mayChange(number);
+    return !hasWithdrawn && !isSuspended && !isSuperseded() && identity.current().mayChange(number);
   }
 
   private Admission.Step nextStep(Collection<GroupStatus> others) {
@@ -430,7 +478,7 @@ public final class LocalReplica {
     synchronized (founding) {
       DiskIdentity now = identity.current();
       if (now.founds(number) && !now.superseded(number) && !isSuperseded() && !hasWithdrawn) {
-        if (!isJoined() && !isQuarantined) {
+        if (!isJoined() && !isQuarantined && !isSuspended) {
           join(group.definition().founders());
         }
         identity.update(own -> own.founded(number));
@@ -455,6 +503,7 @@ public final class LocalReplica {
         step = Admission.Step.WAIT;
       }
       isQuarantined = false;
+      isSuspended = false;
       seenLeader = Optional.empty();
       group.replace(identity.map().group(number));
     }
@@ -475,9 +524,18 @@ public final class LocalReplica {
 
   private void startGroup(List<RaftMember> founders) throws IOException {
     RaftGroup all = RaftGroup.valueOf(group.id(), peers(founders));
-    check(
-        server.groupManagement(
-            GroupManagementRequest.newAdd(ClientId.randomId(), server.getId(), 0, all, false)));
+    try {
+      check(
+          server.groupManagement(
+              GroupManagementRequest.newAdd(ClientId.randomId(), server.getId(), 0, all, false)));
+    } catch (IOException | RuntimeException failure) {
+      Optional<ReplicaStateMachine> unstarted = machine;
+      if (unstarted.isPresent() && !isJoined()) {
+        machine(null);
+        unstarted.get().release();
+      }
+      throw failure;
+    }
   }
 
   /** Stops the group but retains its files. */
@@ -488,8 +546,11 @@ public final class LocalReplica {
         server.groupManagement(
             GroupManagementRequest.newRemove(
                 ClientId.randomId(), server.getId(), 0, group.id(), false, false)));
-    running.ifPresent(ReplicaStateMachine::awaitIdle);
     group.onLeaderChanged("");
+    if (running.isPresent()) {
+      running.get().awaitIdle();
+      running.get().release();
+    }
   }
 
   private static List<RaftPeer> peers(Collection<RaftMember> members) {

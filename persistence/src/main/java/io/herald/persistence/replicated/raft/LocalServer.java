@@ -70,10 +70,6 @@ public final class LocalServer {
     }
     server.start();
     hasResumed = true;
-    for (RaftGroupId id : server.getGroupIds()) {
-      long last = server.getDivision(id).getRaftLog().getNextIndex() - 1;
-      find(groups, id).machine().ifPresent(machine -> machine.appliedBefore(last));
-    }
   }
 
   private static LocalReplica find(List<LocalReplica> groups, RaftGroupId id) {
@@ -136,10 +132,8 @@ public final class LocalServer {
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
     limitMemory(properties, RaftBudget.shareAtStart(budget.replicas().size()));
-    // Tolerate a corrupt end of the Raft log. A power failure may leave the last entries
-    // partially written, in any order, but those entries were never acknowledged.
-    RaftServerConfigKeys.Log.setCorruptionPolicy(
-        properties, RaftServerConfigKeys.Log.CorruptionPolicy.WARN_AND_RETURN);
+    // Ratis then waits for RaftFiles.flush after its fsync instead of before it.
+    RaftServerConfigKeys.Log.StateMachineData.setSync(properties, false);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
     // The transport already orders the appends. Ratis would start a thread per append to do so.

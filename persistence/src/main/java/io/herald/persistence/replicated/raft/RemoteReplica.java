@@ -39,21 +39,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     this(group, member, () -> true);
   }
 
-  /** The health of a replica. */
-  public enum Fitness {
-    FIT,
-    /** The replica's disk is full, or its node is starting or cannot read the archive. */
-    SLOW,
-    /** The replica is damaged or incomplete, its disk is failing, or its node is stopping. */
-    UNFIT;
-
-    public boolean countsAsReplica() {
-      return this != UNFIT;
-    }
-  }
-
   enum Kind {
-    FITNESS,
     SNAPSHOT,
     HAS_LOG,
     PAGE,
@@ -82,7 +68,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
      * new group would otherwise look missing to the sender.
      */
     void check(GroupKeys keys) throws IOException {
-      if (kind != Kind.FITNESS && kind != Kind.SNAPSHOT) {
+      if (kind != Kind.SNAPSHOT) {
         keys.checkHasKeysOf(groups);
       }
     }
@@ -107,11 +93,19 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
    * @param ids the persistence IDs of the group
    * @param groups the number of Raft groups as of the last split that the source has applied
    * @param map the cluster map, including all changes up to that entry
+   * @param termStarts see {@link AppliedState#termStarts}
    */
   public record Snapshot(
-      long term, long index, long bytes, List<String> ids, int groups, ClusterMap map) {
+      long term,
+      long index,
+      long bytes,
+      List<String> ids,
+      int groups,
+      ClusterMap map,
+      Map<Long, Long> termStarts) {
     Snapshot only(Predicate<String> keys) {
-      return new Snapshot(term, index, bytes, ids.stream().filter(keys).toList(), groups, map);
+      return new Snapshot(
+          term, index, bytes, ids.stream().filter(keys).toList(), groups, map, termStarts);
     }
   }
 
@@ -205,10 +199,6 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
       throw new BehindException();
     }
     return Json.read(answer, type);
-  }
-
-  public Fitness fitness() throws IOException {
-    return ask(Fitness.class, Kind.FITNESS, "");
   }
 
   Snapshot snapshot() throws IOException {

@@ -4,9 +4,9 @@ import akka.Done;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.membership.ClusterMap;
+import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
@@ -56,13 +56,6 @@ public final class ReplicaGroup {
   private static final int IN_SYNC_CHECKS = 10;
   private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-  /** The conditions that make this node a poor leader. A stalled disk counts as failing. */
-  public record Health(boolean isDiskFailing, boolean isDiskFull, boolean lacksArchive) {
-    public boolean hasBadDisk() {
-      return isDiskFailing || isDiskFull;
-    }
-  }
-
   private record Leader(String disk, long sinceNanos) {}
 
   private final int number;
@@ -79,9 +72,8 @@ public final class ReplicaGroup {
   private volatile RaftServer.Division division; // null until Raft has started a replica
   private volatile TermIndex lastEntry; // null until the Raft log has been seen to have an entry
   private RaftTransport transport;
-  private volatile Health health = new Health(false, false, false);
-  private volatile boolean isAdmitted;
-  private volatile boolean isStopping;
+  private volatile long silentUntilNanos = System.nanoTime();
+  private volatile Optional<GroupStatus.Content> mostRecentLog = Optional.empty();
   private volatile Leader leader;
   private final AtomicLong readyTerm = new AtomicLong(); // the last term passed to onLeaderReady
 
@@ -159,8 +151,7 @@ public final class ReplicaGroup {
   /**
    * Polls for the leader, because Ratis reports a new leader but not the loss of one.
    *
-   * @return false if Ratis has closed the group on this node, after an error or because the node is
-   *     no longer a member
+   * @return false if Ratis has closed the group on this node
    */
   public boolean refreshLeader() throws IOException {
     DivisionInfo info = server.getDivision(id()).getInfo();
@@ -305,38 +296,36 @@ public final class ReplicaGroup {
     return reply.getMessage().getContent().asReadOnlyByteBuffer();
   }
 
-  /** Whether this node has led the group for at least the given time. */
-  public boolean hasLedFor(long nanos) {
-    Leader known = leader;
-    return known.disk().equals(server.getId().toString())
-        && System.nanoTime() - known.sinceNanos() >= nanos;
+  /** Whether this node leads, and no membership change is being committed. Does not block. */
+  public boolean isStable() {
+    return running()
+        .filter(
+            own -> own.getInfo().isLeaderReady() && own.getRaftConf().getPreviousPeers().isEmpty())
+        .isPresent();
   }
 
   /**
-   * The first candidate for leadership that is responsive, in sync and at least as healthy as
-   * {@code wanted}. Empty unless this node leads and no membership change is being committed.
+   * Stops sending heartbeats, entries and vote requests for a while, so that the other members
+   * elect one of themselves. Unlike a transfer, this needs nothing from Ratis or from the disk.
    */
-  public Optional<RaftMember> successor(List<RaftMember> candidates, Fitness wanted) {
-    return candidates.stream().filter(other -> maySucceed(other, wanted)).findFirst();
+  public void fallSilent(Duration time) {
+    silentUntilNanos = System.nanoTime() + time.toNanos();
   }
 
-  private boolean maySucceed(RaftMember other, Fitness wanted) {
-    long begun = System.nanoTime();
-    var remote = new RemoteReplica(this, other, () -> System.nanoTime() - begun < RETRY_NANOS);
-    try {
-      return isResponsive(other)
-          && isInSync(other)
-          && isStable()
-          && remote.fitness().compareTo(wanted) <= 0;
-    } catch (IOException e) {
-      LOG.debug("Cannot check whether {} can lead", other, e);
-      return false;
-    }
+  boolean isSilent() {
+    return System.nanoTime() - silentUntilNanos < 0;
   }
 
-  private boolean isStable() throws IOException {
-    RaftServer.Division own = server.getDivision(id());
-    return own.getInfo().isLeaderReady() && own.getRaftConf().getPreviousPeers().isEmpty();
+  /** Records the other members' most recent log; empty if one of them has not reported its log. */
+  public void observe(Optional<GroupStatus.Content> mostRecent) {
+    mostRecentLog = mostRecent;
+  }
+
+  /** Whether a log that ends with this entry is known to be as recent as every other member's. */
+  boolean isMostRecent(TermIndex last) {
+    return mostRecentLog
+        .filter(log -> last.compareTo(TermIndex.valueOf(log.lastTerm(), log.lastIndex())) >= 0)
+        .isPresent();
   }
 
   /** Whether this node leads and has a follower that is not in the configuration yet. */
@@ -365,15 +354,15 @@ public final class ReplicaGroup {
   }
 
   /**
-   * Whether a follower has all committed entries, or receives them within a moment. A leadership
-   * transfer would block writes until the follower has caught up.
+   * Whether a follower responds and has all committed entries, or receives them within a moment. A
+   * leadership transfer would block writes until the follower has caught up.
    */
-  private boolean isInSync(RaftMember follower) throws IOException {
+  public boolean isInSync(RaftMember follower) throws IOException {
     RaftServer.Division own = server.getDivision(id());
     long committed =
         own.getRaftLog()
             .getLastCommittedIndex(); // read this first, before followers acknowledge more entries
-    for (int check = 0; check < IN_SYNC_CHECKS; check++) {
+    for (int check = 0; check < IN_SYNC_CHECKS && isResponsive(follower); check++) {
       if (LocalReplica.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
         return true;
       }
@@ -382,9 +371,8 @@ public final class ReplicaGroup {
     return false;
   }
 
-  /** Records the node's health, and caches the last Raft log entry for {@link #lastEntry}. */
-  public void observe(Health node) throws IOException {
-    health = node;
+  /** Caches the last Raft log entry for {@link #lastEntry}. May block while the disk is stalled. */
+  public void cacheLastEntry() throws IOException {
     lastEntry = server.getDivision(id()).getRaftLog().getLastEntryTermIndex();
   }
 
@@ -410,41 +398,6 @@ public final class ReplicaGroup {
     }
     long index = position.applyAsLong(own.get().getRaftLog());
     return index < last.getIndex() ? OptionalLong.of(index) : OptionalLong.empty();
-  }
-
-  public Health health() {
-    return health;
-  }
-
-  /** How well this node could lead the group, assuming that its replica is intact. */
-  public Fitness fitness() {
-    Health now = health;
-    if (now.isDiskFailing() || isStopping) {
-      return Fitness.UNFIT;
-    }
-    return now.isDiskFull() || now.lacksArchive() || !isAdmitted ? Fitness.SLOW : Fitness.FIT;
-  }
-
-  /** Why this node should not lead, worded to follow "because" in a log message. */
-  public String handicap() {
-    if (health.hasBadDisk()) {
-      return "of a problem with this node's disk";
-    } else if (isStopping) {
-      return "this node is stopping";
-    }
-    return isAdmitted && health.lacksArchive()
-        ? "this node has not read the --archive of the other nodes"
-        : "this node is still starting";
-  }
-
-  /** Records that this node has joined all of its groups. It runs no topics before that. */
-  public void admit() {
-    isAdmitted = true;
-  }
-
-  /** Marks this node as shutting down, so that other nodes no longer transfer leadership to it. */
-  public void retire() {
-    isStopping = true;
   }
 
   public boolean isResponsive(RaftMember follower) throws IOException {

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.LocalBackupPart;
@@ -18,12 +19,12 @@ import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
-import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
 import io.herald.persistence.replicated.raft.RemoteReplica.Lengths;
 import io.herald.persistence.replicated.raft.RemoteReplica.Piece;
 import io.herald.persistence.replicated.raft.RemoteReplica.Query;
 import io.herald.persistence.replicated.raft.RemoteReplica.Snapshot;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
+import io.herald.persistence.replicated.raft.transport.RequestFilter;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
@@ -37,12 +38,15 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -58,8 +62,10 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.TransactionContext;
@@ -76,7 +82,7 @@ import org.slf4j.LoggerFactory;
  * records the last Raft log entry that it contains. After a crash, the log is replayed from that
  * entry.
  */
-public final class ReplicaStateMachine extends BaseStateMachine {
+public final class ReplicaStateMachine extends BaseStateMachine implements RequestFilter.Owner {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaStateMachine.class);
   private static final int COPIED_MAX = 99; // percent; below 100 because the total is an estimate
   private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -98,17 +104,23 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    */
   private static final int MEASUREMENT_REST_FACTOR = 500;
 
+  /** For how many terms a replica remembers the first entry. */
+  private static final int TERMS_MAX = 1000;
+
   private final EmbeddedStore store;
   private final ReplicaGroup group;
   private final GroupKeys isMine;
   private final StoredIdentity identity;
-  private final Consumer<Throwable> diskHasFailed;
+  private final Consumer<String> onConflict;
   private final RaftBudget budget;
   private final List<RaftMember> founders;
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
+  private final NavigableMap<Long, Long> termStarts = new ConcurrentSkipListMap<>();
   private volatile RaftServer.Division started; // null until Raft calls initialize()
-  private RaftFiles files;
+  private volatile RaftFiles files; // null until Raft calls initialize()
+  private volatile ReplicaGuard guard; // likewise
+  private volatile Optional<Throwable> diskError = Optional.empty();
   private Path directory;
   private CompletableFuture<?> applying = CompletableFuture.completedFuture(null);
   private final AtomicLong bytes = new AtomicLong(); // of all applied entries, uncompressed
@@ -132,14 +144,21 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private volatile boolean isClosed;
   private volatile TermIndex durable; // null if nothing is durable
   private volatile boolean isCopying;
+
+  /**
+   * The last Raft log index that may have been applied before this replica started. Repairs wait
+   * until replay reaches that index, because a store log that a replayed entry is about to delete
+   * may already be gone, and would look damaged.
+   */
   private volatile long appliedBefore = RaftLog.INVALID_LOG_INDEX;
 
-  /** Creates a state machine, which bootstraps its group if this node has yet to do so. */
+  /**
+   * Creates a state machine, which bootstraps its group if this node has yet to do so.
+   *
+   * @param onConflict receives the reason if a leader contradicts what this replica has applied
+   */
   public ReplicaStateMachine(
-      EmbeddedStore store,
-      ReplicaGroup group,
-      RaftBudget budget,
-      Consumer<Throwable> diskHasFailed) {
+      EmbeddedStore store, ReplicaGroup group, RaftBudget budget, Consumer<String> onConflict) {
     this.store = store;
     this.group = group;
     this.isMine = group.keys();
@@ -148,7 +167,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     this.storeBytes = store.scanDelayNanos() > 0 ? GroupStatus.Content.UNMEASURED : 0;
     this.founders =
         identity.current().founds(group.number()) ? group.definition().founders() : List.of();
-    this.diskHasFailed = diskHasFailed;
+    this.onConflict = onConflict;
   }
 
   @Override
@@ -157,15 +176,19 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     super.initialize(server, id, storage);
     started = server.getDivision(id);
     directory = storage.getStorageDir().getRoot().toPath();
-    files = new RaftFiles(directory, PrivateDirectory::sync);
-    files.makeDurable();
+    files = new RaftFiles(directory, PrivateDirectory::sync, store.diskTimer());
+    store.diskTimer().run("fsync of", directory, files::makeDurable);
+    appliedBefore = files.progress().syncedIndex();
+    guard =
+        new ReplicaGuard(
+            group, files, started.getInfo()::getCurrentTerm, this::hasRoom, onConflict);
     files.begin(founders.stream().map(RaftPeers::peer).toList());
     if (!founders.isEmpty()
         && group.definition().inheritsData()
         && AppliedState.read(directory).index() < 0) {
       // Start the Raft log after the existing data, so that other nodes fetch that data as a
       // snapshot.
-      new AppliedState(0, 0, lengths().byId(), -1).write(directory);
+      new AppliedState(0, 0, lengths().byId(), -1, Map.of()).write(directory);
     }
     getLifeCycle().startAndTransition(this::readMark, IOException.class);
     group.onStarted(started);
@@ -182,15 +205,73 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return files;
   }
 
+  @Override
+  public RequestFilter filter() {
+    return guard == null ? RequestFilter.NONE : guard;
+  }
+
+  /** Whether the Raft log may grow. It cannot be purged while the store is damaged. */
+  private boolean hasRoom() {
+    return isIntact()
+        || bytes.get() - bytesDurable < Math.max(LOG_BYTES_MIN, 2 * budget.keptLogBytes());
+  }
+
+  /** See {@link RaftFiles#hasSuspectTail}. */
+  public boolean hasSuspectTail() {
+    return files != null && files.hasSuspectTail();
+  }
+
+  /** The first disk error after which this replica must restart from its files, if any. */
+  Optional<Throwable> diskError() {
+    return diskError;
+  }
+
+  private void onDiskError(Throwable error) {
+    if (diskError.isEmpty() && !isClosed) {
+      diskError = Optional.of(error);
+    }
+  }
+
+  /** The last entry of the last successful fsync of the Raft log. */
+  long syncedIndex() {
+    return files.progress().syncedIndex();
+  }
+
   private void readMark() throws IOException {
     synchronized (marking) {
       AppliedState stored = AppliedState.read(directory);
       catchUpIndex = stored.catchUpIndex();
+      stored.termStarts().forEach(this::rememberTerm);
       if (stored.index() >= 0) {
         durable = TermIndex.valueOf(stored.term(), stored.index());
         setLastAppliedTermIndex(durable);
       }
     }
+  }
+
+  /** Called for the entries that Raft writes itself, one of which starts each term. */
+  @Override
+  public void notifyTermIndexUpdated(long term, long index) {
+    rememberTerm(term, index);
+    super.notifyTermIndexUpdated(term, index);
+  }
+
+  private void rememberTerm(long term, long index) {
+    termStarts.merge(term, index, Math::min);
+    if (termStarts.size() > TERMS_MAX) {
+      termStarts.pollFirstEntry();
+    }
+  }
+
+  @Override
+  public TransactionContext applyTransactionSerial(TransactionContext transaction) {
+    LogEntryProto entry = transaction.getLogEntry();
+    try {
+      files.progress().onApplying(entry.getTerm(), entry.getIndex());
+    } catch (IOException e) {
+      onDiskError(e);
+    }
+    return transaction;
   }
 
   @Override
@@ -278,9 +359,14 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     // store's health check would be too strict, because it also fails on a slow fsync.
     boolean hasData = damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
     try {
-      identity.update(own -> own.splitting(group.number(), map, hasData));
+      store
+          .diskTimer()
+          .run(
+              "recording a split in",
+              directory,
+              () -> identity.update(own -> own.splitting(group.number(), map, hasData)));
     } catch (IOException e) {
-      diskHasFailed.accept(e);
+      onDiskError(e);
       throw new UncheckedIOException(e);
     }
     LOG.info("Raft group {} has split off group {}", group.number(), child);
@@ -307,6 +393,16 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       synchronized (marking) {
         applied().join();
       }
+    }
+  }
+
+  /** Releases the files of a replica that has stopped, or that Ratis has failed to start. */
+  void release() throws IOException {
+    if (started != null) {
+      started.close(); // after a failed start, Ratis would keep the directory locked
+    }
+    if (files != null) {
+      files.close();
     }
   }
 
@@ -364,8 +460,16 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   private void writeMark(TermIndex applied, Map<String, Long> lengths) throws IOException {
     synchronized (marking) {
       if (durable == null || applied.compareTo(durable) >= 0) {
-        new AppliedState(applied.getTerm(), applied.getIndex(), lengths, catchUpIndex)
-            .write(directory);
+        var state =
+            new AppliedState(
+                applied.getTerm(),
+                applied.getIndex(),
+                lengths,
+                catchUpIndex,
+                Map.copyOf(termStarts));
+        store
+            .diskTimer()
+            .run("writing the applied state in", directory, () -> state.write(directory));
         durable = applied;
       }
     }
@@ -396,6 +500,46 @@ public final class ReplicaStateMachine extends BaseStateMachine {
       nextTrim = durable.getIndex();
     }
     var unused = division().getRaftLog().purge(end);
+  }
+
+  /**
+   * Purges the Raft log if this leader cannot read the entries that a follower needs. The store has
+   * them too, so the follower then catches up from the store.
+   */
+  public void purgeIfUnreadable() throws IOException {
+    OptionalLong unsent = guard == null ? OptionalLong.empty() : guard.takeUnsentIndex();
+    if (unsent.isEmpty()) {
+      return;
+    }
+    RaftLog log = division().getRaftLog();
+    try {
+      readRequest(log, unsent.getAsLong());
+    } catch (RaftLogIOException unreadable) {
+      makeDurable();
+      long start = log.getStartIndex();
+      if (durable != null && !isCopying && !awaitsResume()) {
+        var unused = log.purge(durable.getIndex());
+      }
+      if (log.getStartIndex() != start) {
+        Incident.DISK_DAMAGE.report();
+        LOG.warn(
+            "The log of Raft group {} is damaged after entry {} on this node; deleted its old"
+                + " segments. No data is lost, and followers catch up from the store",
+            group.number(),
+            unsent.getAsLong() - 1);
+      }
+    }
+  }
+
+  /** Reads as many entries as a request to a follower can have. */
+  private void readRequest(RaftLog log, long from) throws RaftLogIOException {
+    long left =
+        RaftServerConfigKeys.Log.Appender.bufferByteLimit(started.getRaftServer().getProperties())
+            .getSize();
+    for (long index = from; left >= 0; index++) {
+      LogEntryProto entry = log.get(index);
+      left = entry == null ? -1 : left - entry.getSerializedSize();
+    }
   }
 
   private long keptLogBytes(boolean isResizing) throws IOException {
@@ -451,7 +595,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     try {
       Object result =
           switch (asked.kind()) {
-            case FITNESS -> fitness();
             case SNAPSHOT -> snapshot();
             case HAS_LOG -> hasLog(id, numbers.get(0), numbers.get(1));
             case PAGE ->
@@ -495,7 +638,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
         StoreCopy.originalBytes(store, ids),
         List.copyOf(ids),
         isMine.groups(),
-        identity.map());
+        identity.map(),
+        Map.copyOf(termStarts));
   }
 
   /**
@@ -700,6 +844,8 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    */
   private Snapshot snapshotOf(RemoteReplica leader) throws IOException {
     Snapshot snapshot = leader.snapshot();
+    guard.checkSnapshot(snapshot.termStarts());
+    snapshot.termStarts().forEach(this::rememberTerm);
     if (snapshot.index() < getLastAppliedTermIndex().getIndex()) {
       throw new IOException("the leader has applied fewer entries than this replica");
     }
@@ -790,10 +936,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     return isCopying;
   }
 
-  public Fitness fitness() {
-    return !isCopying && isIntact() ? group.fitness() : Fitness.UNFIT;
-  }
-
   /** Whether all of the group's logs on this node are complete and undamaged. */
   public boolean isIntact() {
     return damaged().isEmpty();
@@ -807,15 +949,6 @@ public final class ReplicaStateMachine extends BaseStateMachine {
     Map<String, Long> damaged = store.damaged();
     damaged.keySet().removeIf(isMine.negate());
     return damaged;
-  }
-
-  /**
-   * Sets the last Raft log index that may have been applied before this process started. Repairs
-   * wait until replay reaches that index, because a store log that a replayed entry is about to
-   * delete may already be gone, and would look damaged.
-   */
-  void appliedBefore(long index) {
-    appliedBefore = index;
   }
 
   /**
@@ -884,7 +1017,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
 
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
-    diskHasFailed.accept(cause);
+    onDiskError(cause);
   }
 
   /** Stops any catch-up. Ratis closes the log next. */
@@ -923,9 +1056,11 @@ public final class ReplicaStateMachine extends BaseStateMachine {
   public void notifyLeaderChanged(RaftGroupMemberId member, RaftPeerId leader) {
     if (member.getPeerId().equals(leader)) {
       try {
-        files.syncVote();
+        store
+            .diskTimer()
+            .run("fsync of the vote in", directory, () -> RaftFiles.syncVote(directory));
       } catch (IOException e) {
-        diskHasFailed.accept(e);
+        onDiskError(e);
         throw new UncheckedIOException(e);
       }
     }
@@ -939,6 +1074,7 @@ public final class ReplicaStateMachine extends BaseStateMachine {
    */
   @Override
   public void notifyLeaderReady() {
+    files.trustTail();
     long term = started.getInfo().getCurrentTerm();
     var unused = applied().thenRun(() -> group.onLeaderReady(term));
   }

@@ -18,6 +18,8 @@ import java.util.Optional;
  * @param directory the directory for the Raft logs
  * @param failureAfter the time within which an unresponsive leader is usually replaced
  * @param replaceAfter the downtime after which a node's replicas are rebuilt elsewhere; 0 = never
+ * @param cooldown how long a node that has restarted, or had a bad disk, must be free of problems
+ *     before leaders are moved to it for balancing
  * @param rejoins whether a removed node rejoins as a new node when it restarts
  * @param changeBytesMax the maximum size of one change to the store
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes. Each
@@ -36,6 +38,7 @@ public record ReplicaSettings(
     Path directory,
     Duration failureAfter,
     Duration replaceAfter,
+    Duration cooldown,
     boolean rejoins,
     int changeBytesMax,
     long keptLogBytes,

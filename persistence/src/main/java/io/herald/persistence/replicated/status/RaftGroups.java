@@ -5,7 +5,10 @@ import java.util.Optional;
 
 /** What the broker needs to know about the disks and replicas of a replicated store. */
 public interface RaftGroups {
-  /** Whether this node's disk is so slow that other nodes should run its topics. Does not block. */
+  /**
+   * Whether this node's disk is slow, stalled or failing, so that other nodes run its topics. Does
+   * not block.
+   */
   boolean isDiskSlow();
 
   PeerDisks peerDisks();

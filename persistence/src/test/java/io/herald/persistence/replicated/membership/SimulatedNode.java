@@ -417,7 +417,7 @@ final class SimulatedNode {
   NodeStatus status() {
     List<GroupStatus> parts = new ArrayList<>();
     disk.replicas.forEach((group, own) -> parts.add(own.status(self(), bytes(group))));
-    var space = new DiskStatus(DISK_BYTES, freeBytes(), RESERVE_BYTES, true, false);
+    var space = new DiskStatus(DISK_BYTES, freeBytes(), RESERVE_BYTES, false);
     status =
         identity.status(
             "herald",

@@ -147,7 +147,7 @@ final class SurveyedCluster {
     return own.status(
             "herald",
             zones.get(self),
-            Optional.of(new DiskStatus(DISK_BYTES, Math.max(0, free), reserveBytes, true, false)),
+            Optional.of(new DiskStatus(DISK_BYTES, Math.max(0, free), reserveBytes, false)),
             parts,
             Set.of())
         .with(activity(self, parts));
@@ -156,7 +156,11 @@ final class SurveyedCluster {
   private NodeStatus.Activity activity(RaftMember self, List<GroupStatus> parts) {
     Map<Integer, KnownLeader> leaders = new HashMap<>();
     parts.forEach(part -> leaders.put(part.number(), new KnownLeader(self, 1)));
-    return new NodeStatus.Activity(leaders, 1, Set.of(), "", false, archives.getOrDefault(self, 0));
+    var health =
+        new NodeHealth(
+            NodeHealth.Condition.HEALTHY, "", NodeHealth.INITIAL.disk(), Set.of(node(0)));
+    return new NodeStatus.Activity(
+        leaders, health, Set.of(), "", archives.getOrDefault(self, 0), Set.of());
   }
 
   /** Runs one round of the controller. */

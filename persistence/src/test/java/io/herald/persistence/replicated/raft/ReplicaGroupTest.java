@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.RemoteReplica.Fitness;
-import io.herald.persistence.replicated.raft.ReplicaGroup.Health;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import java.io.IOException;
@@ -22,6 +20,7 @@ import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,7 +37,7 @@ class ReplicaGroupTest {
 
   /** Ratis would wait for it and reject changes in the meantime. */
   @Test
-  void aLaggingNodeDoesNotGetLeadership() {
+  void aLaggingNodeDoesNotGetLeadership() throws IOException {
     RaftMember behind = RaftMember.parse("a@10.0.0.1:4550");
     var follower = ServerRpcProto.newBuilder().setId(RaftPeers.peer(behind).getRaftPeerProto());
     var leader = LeaderInfoProto.newBuilder().addFollowerInfo(follower);
@@ -56,7 +55,7 @@ class ReplicaGroupTest {
     group.start(
         stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
         new RaftTransport(behind.node(), null, null));
-    assertThat(group.successor(List.of(behind), Fitness.FIT)).isEmpty();
+    assertThat(group.isInSync(behind)).isFalse();
   }
 
   /**
@@ -70,34 +69,22 @@ class ReplicaGroupTest {
     assertThat(reply.getServerReply().getSuccess()).isFalse();
   }
 
-  /**
-   * A full disk does not block the removal of another node; a stalled or failing disk does not
-   * count as a replica.
-   */
   @ParameterizedTest
   @CsvSource({
-    "false, false, false, FIT",
-    "false, false, true, UNFIT",
-    "false, true, false, SLOW",
-    "false, true, true, UNFIT",
-    "true, true, false, UNFIT"
+    // the term and index of a leader's entry; whether it rules out entry 10 of term 3
+    "3, 10, false",
+    "3, 9, false",
+    "2, 9, false",
+    "3, 11, false",
+    "4, 11, false",
+    "4, 10, true",
+    "2, 10, true",
+    "4, 9, true",
+    "2, 11, true"
   })
-  void fitnessReflectsTheStateOfTheNode(
-      boolean isFailing, boolean isFull, boolean stops, Fitness expected) throws IOException {
-    startAdmitted();
-    group.observe(new Health(isFailing, isFull, false));
-    if (stops) {
-      group.retire();
-    }
-    assertThat(group.fitness()).isEqualTo(expected);
-  }
-
-  private void startAdmitted() {
-    group.admit();
-    Map<String, Object> division = Map.of("getRaftLog", stub(RaftLog.class, Map.of()));
-    group.start(
-        stub(RaftServer.class, Map.of("getDivision", stub(RaftServer.Division.class, division))),
-        null);
+  void anEntryContradictsAnotherIfNoLogCanHaveBoth(long term, long index, boolean expected) {
+    assertThat(ReplicaGuard.contradicts(TermIndex.valueOf(term, index), TermIndex.valueOf(3, 10)))
+        .isEqualTo(expected);
   }
 
   private static <T> T stub(Class<T> type, Map<String, Object> answers) {

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * round trip, and the response carries the member's own {@link Latencies}.
  *
  * <p>A link that loses only large packets, as with a wrong MTU, passes heartbeats and votes but no
- * entries. <b>Such a link is treated as cut,</b> so that Raft and the {@code LeaderRanking} handle
+ * entries. <b>Such a link is treated as cut,</b> so that Raft and the {@code LeaderPolicy} handle
  * it like any other network partition. It is detected when small probes keep overtaking a full-size
  * probe, which neither a slow link nor a paused node would cause. Thread-safe.
  */
@@ -97,7 +97,6 @@ public final class LinkProbes {
   private final Map<Endpoint, Long> pendingSinceNanos = new ConcurrentHashMap<>();
   private final Map<Endpoint, Request> requests = new ConcurrentHashMap<>(); // since the last round
   private final AtomicInteger rounds = new AtomicInteger();
-  private volatile long fsyncMillis;
 
   LinkProbes(RaftConnections connections) {
     this.connections = connections;
@@ -122,10 +121,6 @@ public final class LinkProbes {
     return letters.toString();
   }
 
-  public void reportFsync(long millis) {
-    fsyncMillis = millis;
-  }
-
   /** The latencies of this node, and of each peer that has answered the latest probe sent to it. */
   public Map<Endpoint, Latencies> reports(Endpoint self) {
     Map<Endpoint, Latencies> all = new HashMap<>();
@@ -145,7 +140,7 @@ public final class LinkProbes {
           roundTrips.add(
               new RoundTrip(node, Math.max(pendingMillis, Collections.max(measured.samples()))));
         });
-    return new Latencies(fsyncMillis, roundTrips);
+    return new Latencies(roundTrips);
   }
 
   /**

@@ -54,6 +54,7 @@ import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.apache.ratis.util.ProtoUtils;
@@ -131,8 +132,13 @@ public final class RaftTransport
   public LogAppender newLogAppender(Division own, LeaderState leader, FollowerInfo follower) {
     LogAppender appender = ServerFactory.super.newLogAppender(own, leader, follower);
     appenders.values().removeIf(old -> !old.getServer().getInfo().isAlive());
-    appenders.put(
-        RaftGroupMemberId.valueOf(follower.getId(), own.getMemberId().getGroupId()), appender);
+    LogAppender former =
+        appenders.put(
+            RaftGroupMemberId.valueOf(follower.getId(), own.getMemberId().getGroupId()), appender);
+    // Ratis reports no failure to read its log. It only replaces the appender in the same term.
+    if (former != null && former.getLeaderState().equals(leader)) {
+      RequestFilter.of(own).onAppenderFailed(former.getFollower().getNextIndex());
+    }
     return appender;
   }
 
@@ -256,6 +262,7 @@ public final class RaftTransport
     LogAppender appender = appender(request.getServerRequest());
     BooleanSupplier isAlive = () -> AppenderCalls.keepAlive(appender, this::heartbeat);
     try {
+      RequestFilter.of(appender.getServer()).checkSend();
       Endpoint node = node(request.getServerRequest());
       return AppendEntriesReplyProto.parseFrom(
           connections.call(node, Kind.ENTRIES, request, Timeouts.RAFT_SLOW_CALL, isAlive));
@@ -276,13 +283,21 @@ public final class RaftTransport
 
   /** Sends a request without entries that bypasses the group's request queue. */
   private AppendEntriesReplyProto heartbeat(AppendEntriesRequestProto request) throws IOException {
+    senderFilter(request.getServerRequest()).checkSend();
     return AppendEntriesReplyProto.parseFrom(
         call(request.getServerRequest(), Kind.HEARTBEAT, request));
   }
 
   @Override
   public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+    RequestFilter filter = senderFilter(request.getServerRequest());
+    filter.checkSend();
+    filter.checkCandidate(TermIndex.valueOf(request.getCandidateLastEntry()));
     return RequestVoteReplyProto.parseFrom(call(request.getServerRequest(), Kind.VOTE, request));
+  }
+
+  private RequestFilter senderFilter(RaftRpcRequestProto request) throws IOException {
+    return RequestFilter.of(server.getDivision(group(request)));
   }
 
   @Override
@@ -301,6 +316,7 @@ public final class RaftTransport
 
   private InstallSnapshotReplyProto sendSnapshot(InstallSnapshotRequestProto request)
       throws IOException {
+    senderFilter(request.getServerRequest()).checkSend();
     return InstallSnapshotReplyProto.parseFrom(
         call(request.getServerRequest(), Kind.SNAPSHOT, request));
   }
@@ -414,11 +430,20 @@ public final class RaftTransport
     input.enableAliasing(true); // the entries are views of the request, not copies
     var request = AppendEntriesRequestProto.parseFrom(input);
     Division own = division(request.getServerRequest());
-    return kind == Kind.ENTRIES ? incoming.append(own, request) : incoming.heartbeat(own, request);
+    RequestFilter filter = RequestFilter.of(own);
+    filter.checkAppend(request);
+    AppendEntriesReplyProto reply =
+        kind == Kind.ENTRIES ? incoming.append(own, request) : incoming.heartbeat(own, request);
+    if (reply.getResult() == AppendEntriesReplyProto.AppendResult.SUCCESS) {
+      filter.onAppended(request);
+    }
+    return reply;
   }
 
   private MessageLite vote(RequestVoteRequestProto request) throws IOException {
-    return incoming.vote(division(request.getServerRequest()), request);
+    Division own = division(request.getServerRequest());
+    RequestFilter.of(own).checkCandidate(TermIndex.valueOf(request.getCandidateLastEntry()));
+    return incoming.vote(own, request);
   }
 
   private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {

@@ -3,7 +3,6 @@ package io.herald.persistence.replicated.raft.workarounds;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.herald.persistence.journal.EmbeddedStore.Blocking;
-import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -78,9 +77,7 @@ public final class IncomingRequests {
         runSerialized(own, () -> completedFuture(VoteHandler.answer(own, request)));
     if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
       try {
-        new RaftFiles(
-                own.getRaftStorage().getStorageDir().getRoot().toPath(), PrivateDirectory::sync)
-            .syncVote();
+        RaftFiles.syncVote(own.getRaftStorage().getStorageDir().getRoot().toPath());
       } catch (IOException e) {
         LOG.warn(
             "Rejected a vote request in a Raft election because the vote cannot be"

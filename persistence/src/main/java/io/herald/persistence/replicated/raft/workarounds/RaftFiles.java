@@ -1,12 +1,16 @@
 package io.herald.persistence.replicated.raft.workarounds;
 
 import io.herald.common.file.FileStatus;
+import io.herald.persistence.journal.DiskTimer;
+import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.journal.PrivateDirectory;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -15,6 +19,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -31,16 +36,19 @@ import org.apache.ratis.statemachine.StateMachine;
 import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.util.ProtoUtils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Makes a group's log and votes survive a power failure. Ratis fsyncs file contents but not
  * directory entries, so a new log segment could vanish with all its entries, and a lost vote could
  * result in two leaders. After a crash, Ratis also assumes that anything it can read is durable.
  */
-public final class RaftFiles implements StateMachine.DataApi {
+public final class RaftFiles implements StateMachine.DataApi, Closeable {
+  private static final Logger LOG = LoggerFactory.getLogger(RaftFiles.class);
   private static final Pattern NAME = Pattern.compile("log_(?:inprogress_(\\d+)|(\\d+)-(\\d+))");
   private static final int CHUNK_BYTES = 1 << 20;
-  private static final int SEGMENT_HEADER_BYTES = 8;
+  private static final byte[] SEGMENT_HEADER = "RaftLog1".getBytes(StandardCharsets.US_ASCII);
   private static final int LENGTH_BYTES_MAX = 5;
 
   /** The first byte of every entry, which is the Protobuf tag of its term. */
@@ -50,6 +58,12 @@ public final class RaftFiles implements StateMachine.DataApi {
   private static final String VOTE = "raft-meta";
 
   private static final String KEPT_VOTE = "vote";
+
+  private static final Pattern TERM = Pattern.compile("\nterm=(\\d{1,18})\n");
+  private static final Pattern VOTED_FOR = Pattern.compile("\nvotedFor=[-\\w]*\n");
+
+  /** An empty file that marks a replica as having a {@linkplain #hasSuspectTail suspect tail}. */
+  private static final String SUSPECT_TAIL = "suspect-tail";
 
   /** The Ratis file that stores the group's latest configuration. */
   private static final String CONFIGURATION = "raft-meta.conf";
@@ -62,11 +76,18 @@ public final class RaftFiles implements StateMachine.DataApi {
   private final Path directory;
   private final Names names;
   private final FileInfo placeholder;
+  private final DiskTimer timer;
+  private final LogProgress progress;
+  private volatile boolean hasSuspectTail;
+  private volatile Optional<DiskTimer.Operation> flushing = Optional.empty();
   private Optional<Path> open =
       Optional.empty(); // the segment with a durable directory entry; writer thread only
 
-  public RaftFiles(Path group, Names names) {
-    this.directory = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
+  /** Opens the files of a replica that is starting. */
+  public RaftFiles(Path group, Names names, DiskTimer timer) throws IOException {
+    this.timer = timer;
+    this.hasSuspectTail = FileStatus.exists(suspectMarker(group));
+    this.directory = current(group);
     this.names = names;
     this.placeholder =
         new FileInfo(directory.resolve(VOTE), null) {
@@ -75,6 +96,11 @@ public final class RaftFiles implements StateMachine.DataApi {
             return 0;
           }
         };
+    this.progress = new LogProgress(group, timer);
+  }
+
+  public LogProgress progress() {
+    return progress;
   }
 
   /**
@@ -108,6 +134,17 @@ public final class RaftFiles implements StateMachine.DataApi {
     for (Path changed : List.of(directory, group, group.getParent())) {
       names.sync(changed);
     }
+    progress.onSynced(lastIndex(group)); // Ratis acknowledges these entries without another fsync
+  }
+
+  /** The index of the last readable entry in a group's log; −1 if the log has no segment. */
+  private static long lastIndex(Path group) throws IOException {
+    List<Segment> all = segments(group);
+    if (all.isEmpty()) {
+      return -1;
+    }
+    Segment newest = all.get(all.size() - 1);
+    return newest.isOpen() ? newest.skipTo(Long.MAX_VALUE, newest.content()) : newest.last();
   }
 
   /**
@@ -131,7 +168,7 @@ public final class RaftFiles implements StateMachine.DataApi {
 
   /** The configuration that Ratis keeps outside a group's log; empty if there is none. */
   public static Optional<LogEntryProto> configuration(Path group) throws IOException {
-    Path file = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME).resolve(CONFIGURATION);
+    Path file = current(group).resolve(CONFIGURATION);
     return FileStatus.exists(file)
         ? Optional.of(LogEntryProto.parseFrom(Files.readAllBytes(file)))
         : Optional.empty();
@@ -139,9 +176,8 @@ public final class RaftFiles implements StateMachine.DataApi {
 
   /** Whether Ratis has created a group's directory but has never started the group. */
   public static boolean hasNeverStarted(Path group) throws IOException {
-    Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
     return FileStatus.exists(group)
-        && !FileStatus.exists(current.resolve(CONFIGURATION))
+        && !FileStatus.exists(current(group).resolve(CONFIGURATION))
         && hasNoEntries(group);
   }
 
@@ -171,12 +207,62 @@ public final class RaftFiles implements StateMachine.DataApi {
     boolean isOpen() {
       return last == Long.MAX_VALUE;
     }
+
+    /**
+     * Reads the whole file.
+     *
+     * @throws DamagedException if the file can be opened, but two attempts to read it fail
+     */
+    ByteBuffer content() throws IOException {
+      for (boolean isRetry = false; ; isRetry = true) {
+        try {
+          return ByteBuffer.wrap(Files.readAllBytes(file));
+        } catch (FileSystemException cannotOpen) {
+          throw cannotOpen;
+        } catch (IOException badSector) {
+          if (isRetry) {
+            throw new DamagedException(file + " cannot be read (" + badSector.getMessage() + ")");
+          }
+        }
+      }
+    }
+
+    /**
+     * Reads the entries up to an index, or up to the first unreadable one. Leaves {@code content}
+     * at the end of the last entry that was read, or at 0 if the header is unreadable.
+     *
+     * @return the index of that entry; {@code first} − 1 if there is none
+     */
+    long read(long toIndex, ByteBuffer content, BiConsumer<Long, ByteBuffer> entries) {
+      long index = first - 1;
+      if (content
+          .slice(0, Math.min(SEGMENT_HEADER.length, content.limit()))
+          .equals(ByteBuffer.wrap(SEGMENT_HEADER))) {
+        int end = SEGMENT_HEADER.length;
+        for (ByteBuffer entry;
+            index < toIndex && (entry = entry(content.position(end))) != null; ) {
+          end = content.position();
+          entries.accept(++index, entry);
+        }
+        content.position(end);
+      }
+      return index;
+    }
+
+    long skipTo(long toIndex, ByteBuffer content) {
+      return read(toIndex, content, (index, entry) -> {});
+    }
+
+    void truncate(long length) throws IOException {
+      try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+        channel.truncate(length);
+      }
+    }
   }
 
   /** The files of a group's log, in order. */
   private static List<Segment> segments(Path group) throws IOException {
-    Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
-    return FileStatus.listIfExists(current).stream()
+    return FileStatus.listIfExists(current(group)).stream()
         .flatMap(Segment::of)
         .sorted(Comparator.comparingLong(Segment::first))
         .toList();
@@ -209,8 +295,8 @@ public final class RaftFiles implements StateMachine.DataApi {
    *     replica. In that case, its log may end before that index
    * @param entries receives the index and bytes of each readable entry
    * @return the index of the last entry; −1 if there has never been one
-   * @throws DamagedException if an entry that other members may rely on is missing. A torn tail
-   *     after a power failure is ignored, because it was never acknowledged
+   * @throws DamagedException if an entry that is known to have been fsynced is missing. See {@link
+   *     #checkTail} for the later entries
    */
   public static long read(
       Path group, long durable, boolean isFromCatchUp, BiConsumer<Long, ByteBuffer> entries)
@@ -220,21 +306,15 @@ public final class RaftFiles implements StateMachine.DataApi {
       if (next < 0 ? segment.first() > durable + 1 : segment.first() != next) {
         throw new DamagedException(group, Math.max(next, durable + 1));
       }
-      next = segment.first();
-      ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(segment.file()));
-      bytes.position(Math.min(SEGMENT_HEADER_BYTES, bytes.limit()));
-      while (next <= segment.last()) {
-        ByteBuffer entry = entry(bytes);
-        if (entry == null) {
-          break;
-        }
-        entries.accept(next++, entry);
-      }
+      ByteBuffer bytes = segment.content();
+      next = segment.read(segment.last(), bytes, entries) + 1;
       if (!segment.isOpen() && next <= segment.last()) {
         throw new DamagedException(group, next);
       }
       if (!segment.isOpen() && bytes.hasRemaining()) {
-        truncateAgain(segment, bytes.position());
+        // Ratis truncates and renames a segment that conflicts with the leader's log without an
+        // fsync, so the discarded entries may reappear after a power failure.
+        segment.truncate(bytes.position());
       }
     }
     if (next >= 0 && next <= durable) {
@@ -246,41 +326,108 @@ public final class RaftFiles implements StateMachine.DataApi {
         Files.delete(obsolete.file());
       }
     }
-    return Math.max(next - 1, durable);
+    long last = Math.max(next - 1, durable);
+    if (last < LogProgress.syncedIndex(group)) {
+      throw new DamagedException(group, last + 1);
+    }
+    return last;
   }
 
   /**
-   * Fails if an intact entry follows what {@link #read} treats as a torn tail, which suggests
-   * corruption. A power failure can leave the same pattern harmlessly, so call this only if no
-   * other replica of the log remains.
+   * Fails unless the bytes after the log's last readable entry are clearly an interrupted write:
+   * the start of one entry, followed only by zeros. Anything else is either corruption of entries
+   * that were acknowledged, or a write whose sectors reached the disk out of order.
    */
   public static void checkTail(Path group) throws IOException {
     for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
-      ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(open.file()));
-      long next = open.first();
-      int end = Math.min(SEGMENT_HEADER_BYTES, bytes.limit());
-      for (; entry(bytes.position(end)) != null; next++) {
-        end = bytes.position();
-      }
-      for (int tag = end; tag < bytes.limit(); tag++) {
-        if (bytes.get(tag) == TERM_TAG) { // avoids computing a checksum at every position
-          for (int begin = Math.max(end, tag - LENGTH_BYTES_MAX); begin < tag; begin++) {
-            if (entry(bytes.position(begin)) != null) {
-              throw new DamagedException(group, next);
-            }
-          }
-        }
+      ByteBuffer bytes = open.content();
+      long last = open.skipTo(Long.MAX_VALUE, bytes);
+      if (!isInterruptedWrite(bytes)) {
+        throw new DamagedException(group, last + 1);
       }
     }
   }
 
+  private static boolean isInterruptedWrite(ByteBuffer tail) {
+    int begin = tail.position();
+    int end = tail.limit();
+    while (end > begin && tail.get(end - 1) == 0) {
+      end--;
+    }
+    if (begin == 0) {
+      return end <= SEGMENT_HEADER.length;
+    }
+    long length = length(tail);
+    if (end > tail.position() + length) { // the entry's checksum, or something after it, is there
+      return false;
+    }
+    for (int tag = begin; tag < end; tag++) { // a corrupt length may hide intact entries
+      if (tail.get(tag) == TERM_TAG) { // avoids computing a checksum at every position
+        for (int at = Math.max(begin, tag - LENGTH_BYTES_MAX); at < tag; at++) {
+          if (length(tail.position(at)) > 0
+              && tail.position() == tag
+              && entry(tail.position(at)) != null) {
+            return false;
+          }
+        }
+      }
+    }
+    return true;
+  }
+
+  /** Cuts the open segment of a stopped replica after an entry, or at its first unreadable one. */
+  public static void discardAfter(Path group, long index) throws IOException {
+    for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
+      ByteBuffer bytes = open.content();
+      var unused = open.skipTo(index, bytes);
+      open.truncate(bytes.position());
+    }
+  }
+
   /**
-   * Repeats a truncation that a power failure has undone. Ratis truncates and renames a segment
-   * that conflicts with the leader's log without an fsync, so the discarded entries may reappear.
+   * Prepares the files of a replica that has stopped after an error. Fails quickly if the disk
+   * still cannot write.
+   *
+   * @param syncedIndex the last entry of the last successful fsync
    */
-  private static void truncateAgain(Segment segment, long length) throws IOException {
-    try (FileChannel file = FileChannel.open(segment.file(), StandardOpenOption.WRITE)) {
-      file.truncate(length);
+  public static void prepareRestart(Path group, long syncedIndex) throws IOException {
+    restoreVote(group);
+    if (intactVote(current(group), VOTE).isEmpty()) {
+      throw new DamagedException("the files in " + group + " have disappeared");
+    }
+    syncVote(group);
+    discardAfter(group, syncedIndex);
+  }
+
+  private static Path current(Path group) {
+    return group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
+  }
+
+  private static Path suspectMarker(Path group) {
+    return current(group).resolve(SUSPECT_TAIL);
+  }
+
+  /** Durably marks a stopped replica's tail as suspect. Do this before the tail is discarded. */
+  public static void suspectTail(Path group) throws IOException {
+    PrivateDirectory.replace(suspectMarker(group), new byte[0]);
+    PrivateDirectory.sync(current(group));
+  }
+
+  /** Whether {@link #checkTail} has failed, and no leader has confirmed the log since. */
+  public boolean hasSuspectTail() {
+    return hasSuspectTail;
+  }
+
+  /** Records that the log has all entries that this replica has ever acknowledged, if committed. */
+  public void trustTail() {
+    if (hasSuspectTail) {
+      hasSuspectTail = false;
+      Path marker = suspectMarker(directory.getParent());
+      try {
+        timer.run("deleting", marker, () -> Files.deleteIfExists(marker));
+      } catch (IOException e) { // the replica is then cautious again after its next start
+        LOG.debug("Cannot delete {}", marker, e);
+      }
     }
   }
 
@@ -296,14 +443,7 @@ public final class RaftFiles implements StateMachine.DataApi {
   /** Reads the next entry: a varint length, the entry, and a checksum of both. */
   private static ByteBuffer entry(ByteBuffer segment) {
     int begin = segment.position();
-    int length = 0;
-    for (int shift = 0; shift < Integer.SIZE && segment.hasRemaining(); shift += 7) {
-      byte next = segment.get();
-      length |= (next & 0x7f) << shift;
-      if (next >= 0) {
-        break;
-      }
-    }
+    int length = length(segment);
     if (length <= 0 || length > segment.remaining() - Integer.BYTES) {
       return null;
     }
@@ -312,6 +452,18 @@ public final class RaftFiles implements StateMachine.DataApi {
     var checksum = new CRC32C();
     checksum.update(segment.duplicate().flip().position(begin));
     return segment.getInt() == (int) checksum.getValue() ? entry : null;
+  }
+
+  private static int length(ByteBuffer segment) {
+    int length = 0;
+    for (int shift = 0; shift < Integer.SIZE && segment.hasRemaining(); shift += 7) {
+      byte next = segment.get();
+      length |= (next & 0x7f) << shift;
+      if (next >= 0) {
+        break;
+      }
+    }
+    return length;
   }
 
   /** Thrown when a group's files are missing data that had been fsynced. */
@@ -337,55 +489,102 @@ public final class RaftFiles implements StateMachine.DataApi {
   /**
    * Called by Ratis before it fsyncs entries. If the previous segment has been closed, this fsyncs
    * the directory so that the new segment's name is durable.
+   *
+   * @return a future that Ratis waits for on the writer thread after a successful fsync, and before
+   *     the entries count as durable. That requires {@code statemachine.data.sync=false}
    */
   @Override
   public CompletableFuture<Void> flush(long index) {
+    DiskTimer.Operation fsync = timer.begin("fsync of the Raft log in", directory);
+    flushing = Optional.of(fsync);
     try {
       if (open.isEmpty() || !FileStatus.exists(open.get())) {
         names.sync(directory);
         open = openSegment();
       }
-      return CompletableFuture.completedFuture(null);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
+    return whenAwaited(
+        () -> {
+          fsync.close();
+          progress.onSynced(index);
+        });
   }
 
   /**
-   * Called when Ratis truncates entries that conflict with the leader's log. Makes the next flush
+   * Called before Ratis truncates entries that conflict with the leader's log. Makes the next flush
    * fsync the directory again, because the next segment may reuse the name of a deleted one.
    *
    * @return a future that Ratis waits for on the writer thread after deleting the files
    */
   @Override
   public CompletableFuture<Void> truncate(long index) {
+    try {
+      progress.beforeTruncation(index);
+    } catch (IOException e) { // at worst, a crash now makes the log look damaged
+      LOG.debug("Cannot record the truncation of the Raft log in {}", directory, e);
+    }
+    return whenAwaited(
+        () -> {
+          open = Optional.empty();
+          progress.afterTruncation();
+        });
+  }
+
+  /** A future that runs a task on the thread that waits for it. */
+  private static CompletableFuture<Void> whenAwaited(FileTask task) {
     return new CompletableFuture<>() {
       @Override
-      public Void get() {
-        open = Optional.empty();
-        return null;
+      public Void get() throws ExecutionException {
+        try {
+          task.run();
+          return null;
+        } catch (IOException e) {
+          throw new ExecutionException(e);
+        }
       }
     };
   }
 
+  /** Call this once Ratis has stopped writing the log. */
+  @Override
+  public void close() throws IOException {
+    flushing.ifPresent(DiskTimer.Operation::close); // still open if the fsync has failed
+    progress.close();
+  }
+
   /** Makes this node's last vote durable, whether for itself or for another node. */
-  public void syncVote() throws IOException {
-    if (!keepVote(directory)) {
+  public static void syncVote(Path group) throws IOException {
+    if (!keepVote(current(group))) {
       throw new IOException("the vote could not be written");
     }
-    names.sync(directory);
+    PrivateDirectory.sync(current(group));
   }
 
   /**
-   * Restores the last durable vote. On a full disk, Ratis replaces the vote with an empty file and
-   * then fails to restart. Must be called before Ratis reads the file.
+   * Restores the last durable vote if the vote file is corrupt. On a full disk, Ratis even replaces
+   * that file with an empty one. Must be called before Ratis reads the file.
+   *
+   * @throws DamagedException if the group has entries, but no readable vote
    */
   public static void restoreVote(Path group) throws IOException {
-    Path current = group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
-    Path kept = current.resolve(KEPT_VOTE);
-    if (FileStatus.exists(kept) && intactVote(current).isEmpty()) {
-      PrivateDirectory.replace(current.resolve(VOTE), Files.readAllBytes(kept));
+    Optional<String> vote = intactVote(current(group), VOTE);
+    Optional<String> kept = intactVote(current(group), KEPT_VOTE);
+    if (term(kept) > term(vote)) {
+      PrivateDirectory.replace(
+          current(group).resolve(VOTE), kept.orElseThrow().getBytes(StandardCharsets.ISO_8859_1));
+    } else if (vote.isEmpty() && !hasNoEntries(group)) {
+      throw new DamagedException("the last vote in " + group + " cannot be read");
     }
+  }
+
+  /** The term in the content of a vote file; −1 if there is none. */
+  private static long term(Optional<String> vote) {
+    return vote.map(TERM::matcher)
+        .filter(Matcher::find)
+        .map(term -> Long.parseLong(term.group(1)))
+        .orElse(-1L);
   }
 
   /** Deletes a directory tree atomically, because Ratis cannot start from a partly deleted one. */
@@ -397,10 +596,11 @@ public final class RaftFiles implements StateMachine.DataApi {
     }
   }
 
-  private static Optional<String> intactVote(Path current) throws IOException {
-    Path vote = current.resolve(VOTE);
-    return Optional.of(FileStatus.exists(vote) ? Files.readString(vote) : "")
-        .filter(lines -> lines.contains("\nterm=") && lines.endsWith("\n"));
+  private static Optional<String> intactVote(Path current, String name) throws IOException {
+    Path vote = current.resolve(name);
+    return Optional.of(
+            FileStatus.exists(vote) ? Files.readString(vote, StandardCharsets.ISO_8859_1) : "")
+        .filter(lines -> TERM.matcher(lines).find() && VOTED_FOR.matcher(lines).find());
   }
 
   /**
@@ -408,10 +608,10 @@ public final class RaftFiles implements StateMachine.DataApi {
    * node may be voting for another node at the same moment that it becomes leader.
    */
   private static synchronized boolean keepVote(Path current) throws IOException {
-    Optional<String> vote = intactVote(current);
+    Optional<String> vote = intactVote(current, VOTE);
     if (vote.isPresent()) {
       PrivateDirectory.replace(
-          current.resolve(KEPT_VOTE), vote.get().getBytes(StandardCharsets.UTF_8));
+          current.resolve(KEPT_VOTE), vote.get().getBytes(StandardCharsets.ISO_8859_1));
     }
     return vote.isPresent();
   }

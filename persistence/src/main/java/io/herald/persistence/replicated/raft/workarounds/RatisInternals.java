@@ -90,6 +90,25 @@ public final class RatisInternals {
     return target.equals(own.getInfo().getLeaderId());
   }
 
+  /**
+   * Whether a replica has failed to store its current term. Ratis reports this to no one, and a
+   * candidate then never asks for votes again. It changes and stores the term under the replica's
+   * lock.
+   */
+  public static boolean hasUnsavedTerm(Division own) throws IOException {
+    if (isTermSaved(own)) {
+      return false;
+    }
+    synchronized (own) {
+      return !isTermSaved(own);
+    }
+  }
+
+  private static boolean isTermSaved(Division own) throws IOException {
+    return own.getInfo().getCurrentTerm()
+        <= own.getRaftStorage().getMetadataFile().getMetadata().getTerm();
+  }
+
   /** Asks a follower to start an election if its log reaches {@code last}. */
   static StartLeaderElectionRequestProto electionRequest(
       RaftGroupMemberId leader, RaftPeerId follower, TermIndex last) {

@@ -71,9 +71,8 @@ class LinkProbesTest {
 
   @Test
   void aLinkThatLosesOnlyLargePacketsIsCutUntilTheyArriveAgain() throws IOException {
-    responder.reportFsync(70);
+
     probeUntil("the link is measured", this::isMeasured);
-    assertThat(probes.reports(self).get(other).fsyncMillis()).isEqualTo(70);
 
     lostFromBytes = SMALL_BYTES;
     probeUntil("the link is cut", () -> own.cutLinks().contains(other) && !isMeasured());

@@ -63,7 +63,7 @@ class StatusExchangeTest implements StatusExchange.Service {
   }
 
   private NodeStatus inZone(String zone, long freeBytes) {
-    var disk = new DiskStatus(100, freeBytes, 0, true, false);
+    var disk = new DiskStatus(100, freeBytes, 0, false);
     return DiskIdentity.of(RaftMember.parse("0@" + node), 0)
         .status("herald", zone, Optional.of(disk), List.of(), Set.of());
   }

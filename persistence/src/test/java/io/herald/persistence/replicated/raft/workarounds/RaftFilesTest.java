@@ -3,9 +3,11 @@ package io.herald.persistence.replicated.raft.workarounds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.replicated.raft.AppliedState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,6 +15,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.zip.CRC32C;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,13 +24,19 @@ import org.junit.jupiter.api.io.TempDir;
 class RaftFilesTest {
   @TempDir Path group;
   private final List<Path> synced = new ArrayList<>();
+  private final DiskTimer timer = new DiskTimer();
   private Path directory;
   private RaftFiles files;
 
   @BeforeEach
   void create() throws IOException {
     directory = Files.createDirectory(group.resolve("current"));
-    files = new RaftFiles(group, synced::add);
+    files = new RaftFiles(group, synced::add, timer);
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    files.close();
   }
 
   @Test
@@ -70,11 +80,12 @@ class RaftFilesTest {
   void theLastDurableVoteSurvivesAFullDisk() throws Exception {
     String first = "#\nvotedFor=a\nterm=3\n";
     Path vote = Files.writeString(directory.resolve("raft-meta"), first);
-    files.syncVote();
+    RaftFiles.syncVote(group);
 
     for (String spoiled : List.of("", "#\nvotedFor=b\nterm=1")) { // of 14
       Files.writeString(vote, spoiled);
-      assertThatThrownBy(files::syncVote).hasMessageContaining("could not be written");
+      assertThatThrownBy(() -> RaftFiles.syncVote(group))
+          .hasMessageContaining("could not be written");
       RaftFiles.restoreVote(group);
       assertThat(vote).hasContent(first);
     }
@@ -112,16 +123,89 @@ class RaftFilesTest {
   }
 
   @Test
-  void aTornTailHasNoIntactEntryAfterIt() throws Exception {
-    Path open = segment("log_inprogress_5", 3);
-    byte[] bytes = Files.readAllBytes(open);
-    Files.write(open, Arrays.copyOf(bytes, bytes.length - 1));
-    RaftFiles.checkTail(group);
+  void aFlippedBitInTheVoteIsRepaired() throws Exception {
+    String intact = "#\nvotedFor=a\nterm=7\n";
+    Path vote = Files.writeString(directory.resolve("raft-meta"), intact);
+    RaftFiles.syncVote(group);
+    for (String flipped : List.of("term=3", "term=w", "tErm=7")) {
+      Files.writeString(vote, intact.replace("term=7", flipped));
+      RaftFiles.restoreVote(group);
+      assertThat(vote).hasContent(intact);
+    }
+  }
 
-    bytes[8 + 6] = 100; // the length of the second entry
-    Files.write(open, bytes);
-    assertThat(read(5)).containsExactly(5L);
-    assertThatThrownBy(() -> RaftFiles.checkTail(group)).hasMessageContaining("entry 6 cannot");
+  @Test
+  void everyFlippedBitAndEveryCutInFsyncedEntriesIsDamage() throws Exception {
+    Path open = segment("log_inprogress_5", 3);
+    byte[] intact = Files.readAllBytes(open);
+    flush(7);
+    assertThat(read(4)).containsExactly(5L, 6L, 7L);
+    for (int bit = 0; bit < Byte.SIZE * intact.length; bit++) {
+      byte[] flipped = intact.clone();
+      flipped[bit / Byte.SIZE] ^= (byte) (1 << (bit % Byte.SIZE));
+      for (byte[] damaged : List.of(flipped, Arrays.copyOf(intact, bit / Byte.SIZE))) {
+        Files.write(open, damaged);
+        assertThatThrownBy(() -> read(4)).hasMessageContaining("is damaged");
+      }
+    }
+    Files.delete(open);
+    assertThatThrownBy(() -> read(4)).hasMessageContaining("entry 5 cannot be read");
+  }
+
+  @Test
+  void theProgressIsNeverAheadOfTheLog() throws Exception {
+    flush(7);
+    var fsync = files.flush(9);
+    assertThat(LogProgress.syncedIndex(group)).as("during the fsync").isEqualTo(7);
+    assertThat(timer.longestWaitNanos()).isPositive();
+
+    var truncation = files.truncate(6);
+    assertThat(LogProgress.syncedIndex(group)).isEqualTo(5);
+    fsync.get();
+    assertThat(LogProgress.syncedIndex(group)).as("before the truncation").isEqualTo(5);
+    assertThat(timer.longestWaitNanos()).isZero();
+
+    truncation.get();
+    flush(6);
+    assertThat(LogProgress.syncedIndex(group)).isEqualTo(6);
+  }
+
+  @Test
+  void theProgressSurvivesARestartAndIncludesWhatTheStartMadeDurable() throws Exception {
+    segment("log_inprogress_5", 3);
+    files.progress().onApplying(2, 6);
+    files.close();
+
+    files = new RaftFiles(group, synced::add, timer);
+    files.makeDurable();
+    files.progress().onApplying(2, 5); // replayed
+    assertThat(files.progress().applied()).isEqualTo(TermIndex.valueOf(2, 6));
+    assertThat(LogProgress.syncedIndex(group)).isEqualTo(7);
+  }
+
+  @Test
+  void onlyTheStartOfOneEntryIsClearlyAnInterruptedWrite() throws Exception {
+    Path open = segment("log_inprogress_5", 3);
+    byte[] intact = Files.readAllBytes(open);
+    for (int length : List.of(0, 3, 8, 20, 21, 22, intact.length)) {
+      Files.write(open, Arrays.copyOf(Arrays.copyOf(intact, length), 100)); // preallocated
+      RaftFiles.checkTail(group);
+    }
+    // the header; the length of the second entry; the content of the last one
+    for (int position : List.of(0, 8 + 6, 8 + 12 + 1)) {
+      byte[] corrupt = Arrays.copyOf(intact, 100);
+      corrupt[position] ^= 64;
+      Files.write(open, corrupt);
+      assertThatThrownBy(() -> RaftFiles.checkTail(group)).hasMessageContaining("cannot be read");
+    }
+  }
+
+  @Test
+  void aRestartDiscardsWhatFollowsTheLastSuccessfulFsync() throws Exception {
+    Files.writeString(directory.resolve("raft-meta"), "#\nvotedFor=a\nterm=7\n");
+    segment("log_inprogress_5", 3);
+    RaftFiles.prepareRestart(group, 6);
+    assertThat(read(4)).containsExactly(5L, 6L);
   }
 
   private List<Long> read(long durable) throws IOException {
@@ -130,7 +214,7 @@ class RaftFilesTest {
 
   private List<Long> read(long durable, long catchUpIndex) throws IOException {
     List<Long> entries = new ArrayList<>();
-    var applied = new AppliedState(1, durable, Map.of(), catchUpIndex);
+    var applied = new AppliedState(1, durable, Map.of(), catchUpIndex, Map.of());
     RaftFiles.read(
         group, applied.index(), applied.isFromCatchUp(), (index, entry) -> entries.add(index));
     return entries;
@@ -140,7 +224,8 @@ class RaftFilesTest {
     byte[] entry = {1, 8}; // its length, and the tag of a term
     var checksum = new CRC32C();
     checksum.update(entry);
-    ByteBuffer file = ByteBuffer.allocate(8 + entries * 6).position(8);
+    ByteBuffer file =
+        ByteBuffer.allocate(8 + entries * 6).put("RaftLog1".getBytes(StandardCharsets.US_ASCII));
     for (int i = 0; i < entries; i++) {
       file.put(entry).putInt((int) checksum.getValue());
     }

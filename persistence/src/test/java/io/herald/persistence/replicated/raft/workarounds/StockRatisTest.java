@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.journal.DiskTimer;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -237,7 +238,9 @@ class StockRatisTest {
   void theDefaultAppenderSendsFilesAlthoughNotificationsAreConfigured() throws Exception {
     Division own = start(SOON, "self");
     Await.until("it leads", () -> own.getInfo().isLeaderReady());
-    snapshot = new RaftFiles(groupDirectory(), any -> {}).snapshot(TermIndex.valueOf(1, 0));
+    try (var files = new RaftFiles(groupDirectory(), any -> {}, new DiskTimer())) {
+      snapshot = files.snapshot(TermIndex.valueOf(1, 0));
+    }
     var both =
         SetConfigurationRequest.Arguments.newBuilder().setServersInNewConf(peers("self", "a"));
     var unused =

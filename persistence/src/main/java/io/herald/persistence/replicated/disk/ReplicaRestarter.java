@@ -1,0 +1,99 @@
+package io.herald.persistence.replicated.disk;
+
+import io.herald.common.retry.Backoff;
+import io.herald.common.retry.LogLimit;
+import io.herald.persistence.replicated.raft.LocalReplica;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Restarts a replica from its files after a write to them has failed, or after Ratis has closed it.
+ * The replica first discards everything after its last successful fsync, because a retried fsync
+ * may succeed without writing anything. Its files are then checked as at startup. One thread calls
+ * {@link #maintain}; {@link #failure} is thread-safe.
+ */
+public final class ReplicaRestarter {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaRestarter.class);
+  private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(10));
+
+  /** The backoff starts over once a replica has run for this long. */
+  private static final Duration STABLE_AFTER = Duration.ofMinutes(1);
+
+  private final Map<LocalReplica, Restarts> restarts = new ConcurrentHashMap<>();
+  private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1));
+
+  private static final class Restarts {
+    volatile Optional<String> error = Optional.empty(); // the latest disk error
+    long syncedIndex;
+    int attempts;
+    long nextNanos = System.nanoTime();
+  }
+
+  /** The disk error that keeps a replica stopped; empty if there is none. */
+  public Optional<String> failure() {
+    return restarts.entrySet().stream()
+        .filter(replica -> replica.getKey().isSuspended())
+        .flatMap(replica -> replica.getValue().error.stream())
+        .findAny();
+  }
+
+  /** Stops a replica that has failed, and restarts it when that is due. Blocks on the disk. */
+  public void maintain(LocalReplica replica) throws IOException {
+    if (!replica.isSuspended() && !replica.hasFailed()) {
+      return;
+    }
+    Restarts state = restarts.computeIfAbsent(replica, first -> new Restarts());
+    if (!replica.isSuspended()) {
+      suspend(replica, state);
+    } else if (System.nanoTime() - state.nextNanos >= 0) {
+      state.nextNanos = System.nanoTime() + BACKOFF.delay(state.attempts++).toNanos();
+      try {
+        restart(replica, state);
+      } catch (IOException | RuntimeException e) {
+        onError(replica, state, e);
+      }
+    }
+  }
+
+  private void suspend(LocalReplica replica, Restarts state) throws IOException {
+    if (System.nanoTime() - state.nextNanos > STABLE_AFTER.toNanos()) {
+      state.attempts = 0;
+    }
+    state.error = Optional.empty();
+    replica.diskError().ifPresent(error -> onError(replica, state, error));
+    state.syncedIndex = replica.suspend();
+  }
+
+  private void restart(LocalReplica replica, Restarts state) throws IOException {
+    Path files = replica.files();
+    try {
+      RaftFiles.prepareRestart(files, state.syncedIndex);
+      var unused = StartupDiskCheck.checkFiles(files, entry -> {});
+    } catch (RaftFiles.DamagedException damaged) {
+      StartupDiskCheck.quarantine(replica.number(), files, damaged.getMessage());
+      replica.onQuarantined();
+      return;
+    }
+    replica.resume();
+    LOG.debug("Restarted this node's replica of Raft group {}", replica.number());
+  }
+
+  private void onError(LocalReplica replica, Restarts state, Throwable error) {
+    state.error = Optional.of(DiskMonitor.describe(error));
+    if (failureLog.allows(System.nanoTime())) {
+      LOG.warn(
+          "This node's replica of Raft group {} has stopped after a disk error ({}). It restarts"
+              + " from its files as soon as the disk works. If this continues, free up space or"
+              + " replace the disk",
+          replica.number(),
+          state.error.orElseThrow());
+    }
+  }
+}

@@ -1,0 +1,238 @@
+package io.herald.persistence.replicated;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.persistence.replicated.membership.KeySpace;
+import io.herald.persistence.replicated.membership.NodeHealth.Condition;
+import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.ratis.util.CodeInjectionForTesting;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** One machine's disk corrupts data, fails or stalls, and no operator helps. */
+@Tag("long")
+class SickDiskTest extends ThreeMachines {
+  private static final int GROUP = new KeySpace(4, 4).groupOf(ID);
+
+  /** The disk IDs of the machines that reject a leadership transfer. */
+  private static final Set<String> UNWILLING = ConcurrentHashMap.newKeySet();
+
+  static {
+    CodeInjectionForTesting.put(
+        "RaftServerImpl.startLeaderElection",
+        (receiver, leader, arguments) -> {
+          if (UNWILLING.contains(receiver.toString())) {
+            throw new IllegalStateException("rejected by the test");
+          }
+          return true;
+        });
+  }
+
+  private Path files(int machine) throws IOException {
+    return groups(machine).get(GROUP);
+  }
+
+  private void flipBitIn(int machine, String event) throws IOException {
+    for (Path file : LiveFiles.below(files(machine).resolve("current")).toList()) {
+      byte[] bytes = Files.readAllBytes(file);
+      int position = new String(bytes, ISO_8859_1).indexOf(event);
+      if (position > 0) {
+        bytes[position] ^= 1;
+        Files.write(file, bytes);
+        return;
+      }
+    }
+    throw new AssertionError("the Raft log does not contain " + event);
+  }
+
+  private void awaitEverywhere(String... events) {
+    for (Machine machine : machines) {
+      awaitEvents(machine, events);
+    }
+  }
+
+  private void awaitCondition(int machine, Condition wanted) {
+    var unused =
+        Await.until(
+            "it is " + wanted,
+            UNTIL_FIT,
+            () -> machines[machine].replicas().health().condition(),
+            wanted::equals);
+  }
+
+  /** Only machines 0 and 1 store the second event, and then stop. Copies 1 as it was before. */
+  private void storeWithoutTheThirdMachine() throws Exception {
+    storeOn(0, ID, 1, "first");
+    awaitEverywhere("first");
+    stop(1);
+    copy("node1", "before");
+    start(1);
+    stop(2);
+    storeOn(0, ID, 2, "second");
+    awaitEvents(machines[1], "first", "second");
+    stopAll();
+  }
+
+  @ParameterizedTest(name = "after a power cut: {0}")
+  @ValueSource(booleans = {false, true})
+  void aReplicaWithACorruptLastEntryWaitsForTheIntactCopy(boolean isPowerCut) throws Exception {
+    storeWithoutTheThirdMachine();
+    Path before = directory.resolve("before/raft").resolve(files(1).getFileName());
+    for (String stale : isPowerCut ? List.of("sm/applied", "sm/progress") : List.of("sm/applied")) {
+      Files.write(files(1).resolve(stale), Files.readAllBytes(before.resolve(stale)));
+    }
+    flipBitIn(1, "second");
+    start(1);
+    stop(1); // the unreadable entry is gone now, but the replica must not forget it
+    start(1);
+    start(2);
+
+    Optional<String> problem =
+        Await.until(
+            "the group has no quorum",
+            LIMIT,
+            () -> machines[2].leadership().unavailableReason(GROUP),
+            Optional::isPresent);
+    assertThat(problem.orElseThrow()).contains("Restart or reconnect " + members.get(0));
+    assertThat(
+            Await.isMetWithin(
+                LIMIT.dividedBy(15), () -> machines[2].announcedLeader(ID).isPresent()))
+        .isFalse();
+
+    start(0);
+    store(3, "third");
+    awaitEverywhere("first", "second", "third");
+    awaitAll();
+    stop(0);
+    storeOn(2, ID, 4, "fourth"); // needs the vote of machine 1
+  }
+
+  @Test
+  void aClusterStartsAfterAPowerCutHasReorderedTheLastWriteOnAllMachines() throws Exception {
+    store(1, "first");
+    awaitEverywhere("first");
+    stopAll();
+    for (Path log :
+        LiveFiles.below(directory)
+            .filter(file -> file.toString().contains("inprogress"))
+            .toList()) {
+      Files.write(log, new byte[] {0, 0, 0, 0, 1, 2, 3, 4}, StandardOpenOption.APPEND);
+    }
+    for (int i = 0; i < machines.length; i++) {
+      start(i);
+    }
+    store(2, "second");
+    awaitEverywhere("first", "second");
+  }
+
+  /** Nothing shows that machine 1 has lost data, because its whole disk is rolled back. */
+  @ParameterizedTest(name = "the leader has purged its log: {0}")
+  @ValueSource(booleans = {false, true})
+  void aReplicaStopsInsteadOfFollowingALeaderThatLacksWhatItHasApplied(boolean isPurged)
+      throws Exception {
+    storeWithoutTheThirdMachine();
+    delete("node1");
+    copy("before", "node1");
+    start(1);
+    start(2);
+    store(2, "other");
+    for (int i = 3; isPurged && i < 10; i++) {
+      store(i, noise(Machine.LOG_BYTES));
+      machines[home(ID)].replicas().makeDurable();
+    }
+
+    start(0);
+    awaitCondition(0, Condition.STOPPED);
+    assertThat(machines[0].replicas().unavailableReason())
+        .get()
+        .asString()
+        .contains("which this node has already applied");
+    stop(0);
+    assertAlone(0, "first", "second");
+  }
+
+  @Test
+  void aFollowerCatchesUpAlthoughTheLeaderCannotReadItsOldEntries() throws Exception {
+    storeOn(0, ID, 1, "first");
+    stop(2);
+    String[] all = {"first", "second", "third", "fourth", "fifth"};
+    for (int i = 1; i < all.length; i++) {
+      storeOn(i % 2, ID, i + 1, all[i]); // each term has its own segment
+    }
+    stop(0);
+    start(0); // with only the last segments in memory
+    lead(0);
+    flipBitIn(0, "second");
+    start(2);
+    awaitEvents(machines[2], all);
+  }
+
+  /** A directory in place of a temporary file makes each write of that file fail. */
+  @ParameterizedTest
+  @ValueSource(strings = {"vote.tmp", "raft-meta.tmp"})
+  void aReplicaRestartsFromItsFilesOnceItsDiskWorksAgain(String temporary) throws Exception {
+    storeOn(0, ID, 1, "first");
+    Path obstacle = files(1).resolve("current").resolve(temporary);
+    Files.createDirectories(obstacle.resolve("not-empty"));
+    Await.until(
+        () -> "its election has failed",
+        UNTIL_FIT,
+        () -> {
+          for (Machine machine : machines) {
+            var unused = machine.leadership().transfer(GROUP, members.get(1));
+          }
+          return machines[1].replicas().health().condition() == Condition.DISK_FAILING;
+        });
+    assertThat(machines[1].replicas().health().detail()).startsWith("its disk is failing (");
+    store(2, "second");
+
+    delete(obstacle.toString());
+    awaitEvents(machines[1], "first", "second");
+    storeOn(1, ID, 3, "third");
+  }
+
+  @Test
+  void aLeaderWhoseStoreStallsStepsDownIfItCannotTransfer() throws Exception {
+    storeOn(0, ID, 1, "first");
+    UNWILLING.addAll(List.of(disk(1), disk(2)));
+    machines[0].disk().stall();
+    var unusedWrite = machines[0].write(ID, 2, "second");
+
+    Await.until(
+        () -> "another machine leads",
+        UNTIL_FIT,
+        () -> machines[1].leaderEpoch(ID).or(() -> machines[2].leaderEpoch(ID)).isPresent());
+    assertThat(machines[0].replicas().unreadyReason()).get().asString().contains("its disk is");
+    assertThat(machines[0].replicas().isDiskSlow()).isTrue();
+
+    machines[0].disk().resume();
+    awaitCondition(0, Condition.HEALTHY);
+    assertThat(differences()).isEmpty();
+  }
+
+  @Test
+  void aRestartedMachineLeadsOnlyIfNoOtherCan() throws Exception {
+    storeOn(0, ID, 1, "first");
+    stop(1);
+    machines[1] = Machine.coolingDown(directory.resolve("node1"), members.get(1), members);
+    awaitCondition(1, Condition.COOLING_DOWN);
+    lead(0);
+    assertThat(machines[0].leadership().transfer(GROUP, members.get(1))).failsWithin(LIMIT);
+
+    assertThat(machines[2].leadership().leave()).succeedsWithin(LIMIT);
+    assertThat(machines[0].leadership().leave()).succeedsWithin(LIMIT);
+    Await.until(() -> "it leads", UNTIL_FIT, () -> home(ID) == 1);
+  }
+}
