@@ -327,7 +327,7 @@ public record StartupDiskCheck(
           last);
       RaftFiles.suspectTail(group);
     }
-    RaftFiles.discardAfter(group, last);
+    RaftFiles.discardTail(group);
     return last;
   }
 

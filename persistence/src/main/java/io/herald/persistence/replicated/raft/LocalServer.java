@@ -19,12 +19,30 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
+import org.slf4j.LoggerFactory;
 
 /** This node's Ratis server, which runs all of its replicas. */
 public final class LocalServer {
 
   /** The pause before a failed request to a follower is repeated. */
   private static final long RETRY_MILLIS = 100;
+
+  /**
+   * Some threads of Ratis die of an exception when a write to its log fails. This group logs that
+   * like any other Ratis warning, instead of printing a stack trace.
+   */
+  private static final ThreadGroup THREADS =
+      new ThreadGroup("ratis") {
+        @Override
+        public void uncaughtException(Thread thread, Throwable failure) {
+          if (failure instanceof Error) {
+            super.uncaughtException(thread, failure);
+          } else {
+            LoggerFactory.getLogger(RaftServer.class)
+                .warn("{} has ended", thread.getName(), failure);
+          }
+        }
+      };
 
   private final ReplicaSettings settings;
   private final RaftConnections connections;
@@ -58,6 +76,7 @@ public final class LocalServer {
             .setServerId(RaftPeers.id(identity.self()))
             .setProperties(properties(identity.changeBytesMax()))
             .setParameters(transport.parameters())
+            .setThreadGroup(THREADS)
             .setOption(RaftStorage.StartupOption.RECOVER)
             .setStateMachineRegistry(
                 id -> {

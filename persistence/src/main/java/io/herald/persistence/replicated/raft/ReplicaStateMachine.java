@@ -1017,6 +1017,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
 
   @Override
   public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
+    files.onLogFailed();
     onDiskError(cause);
   }
 

@@ -65,6 +65,8 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   /** An empty file that marks a replica as having a {@linkplain #hasSuspectTail suspect tail}. */
   private static final String SUSPECT_TAIL = "suspect-tail";
 
+  private static final String SEGMENT_COPY = "segment.tmp";
+
   /** The Ratis file that stores the group's latest configuration. */
   private static final String CONFIGURATION = "raft-meta.conf";
 
@@ -375,18 +377,20 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     return true;
   }
 
-  /** Cuts the open segment of a stopped replica after an entry, or at its first unreadable one. */
-  public static void discardAfter(Path group, long index) throws IOException {
+  /** Cuts the open segment of a stopped replica at its first unreadable entry. */
+  public static void discardTail(Path group) throws IOException {
     for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
       ByteBuffer bytes = open.content();
-      var unused = open.skipTo(index, bytes);
+      var unused = open.skipTo(Long.MAX_VALUE, bytes);
       open.truncate(bytes.position());
     }
   }
 
   /**
-   * Prepares the files of a replica that has stopped after an error. Fails quickly if the disk
-   * still cannot write.
+   * Prepares the files of a replica that has stopped after an error, by replacing the open segment
+   * with a copy of its fsynced entries. A new file is needed because Ratis may still flush and
+   * truncate the old one, seconds after it has stopped. Fails quickly if the disk still cannot
+   * write.
    *
    * @param syncedIndex the last entry of the last successful fsync
    */
@@ -396,7 +400,25 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       throw new DamagedException("the files in " + group + " have disappeared");
     }
     syncVote(group);
-    discardAfter(group, syncedIndex);
+    Path copy = current(group).resolve(SEGMENT_COPY);
+    for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
+      ByteBuffer bytes = open.content();
+      var unused = open.skipTo(syncedIndex, bytes);
+      try (FileChannel file =
+          FileChannel.open(
+              copy,
+              StandardOpenOption.CREATE,
+              StandardOpenOption.TRUNCATE_EXISTING,
+              StandardOpenOption.WRITE)) {
+        for (bytes.flip(); bytes.hasRemaining(); ) {
+          file.write(bytes);
+        }
+        file.force(true);
+        Files.move(copy, open.file(), StandardCopyOption.ATOMIC_MOVE);
+      } finally {
+        Files.deleteIfExists(copy);
+      }
+    }
   }
 
   private static Path current(Path group) {
@@ -547,10 +569,15 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     };
   }
 
+  /** Ends the timing of an fsync that has failed, because Ratis then skips the flush's future. */
+  public void onLogFailed() {
+    flushing.ifPresent(DiskTimer.Operation::close);
+  }
+
   /** Call this once Ratis has stopped writing the log. */
   @Override
   public void close() throws IOException {
-    flushing.ifPresent(DiskTimer.Operation::close); // still open if the fsync has failed
+    onLogFailed();
     progress.close();
   }
 

@@ -7,9 +7,11 @@ import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.replicated.raft.AppliedState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -203,8 +205,11 @@ class RaftFilesTest {
   @Test
   void aRestartDiscardsWhatFollowsTheLastSuccessfulFsync() throws Exception {
     Files.writeString(directory.resolve("raft-meta"), "#\nvotedFor=a\nterm=7\n");
-    segment("log_inprogress_5", 3);
-    RaftFiles.prepareRestart(group, 6);
+    Path open = segment("log_inprogress_5", 3);
+    try (var former = FileChannel.open(open, StandardOpenOption.WRITE)) {
+      RaftFiles.prepareRestart(group, 6);
+      former.truncate(0); // the stopped replica closes its file late
+    }
     assertThat(read(4)).containsExactly(5L, 6L);
   }
 
