@@ -222,7 +222,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} Raft groups would not survive another failure"
-          description: "See the repair, or what blocks it, with: herald cluster status"
+          description: "See the missing node or link, and any repair, with: herald cluster status"
 
       - alert: HeraldReplicaStalled
         expr: herald_raft_replica_stalled_seconds{job="herald"} > 60

@@ -263,7 +263,9 @@ class OpenApiTest {
     lookup.checkRecord(
         "RemovalProgress",
         new RemovalProgress(1, true, List.of("no space"), Optional.of("1f@a:1")));
-    var replica = new ClusterLayout.Replica("a:1", ClusterLayout.ReplicaState.ADDING, true, 5);
+    var replica =
+        new ClusterLayout.Replica(
+            "a:1", ClusterLayout.ReplicaState.ADDING, true, 5, List.of("b:1"));
     var group =
         new ClusterLayout.Group(
             1, true, Optional.empty(), List.of(replica), 9, Optional.of("lost"));

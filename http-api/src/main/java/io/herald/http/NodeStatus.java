@@ -15,8 +15,8 @@ import java.util.concurrent.CompletionStage;
 /** The node behind the endpoints: its health, its view of the cluster, and its shutdown. */
 public interface NodeStatus {
   /**
-   * Whether clients should be routed to this node, and another node may be stopped. The stage never
-   * fails.
+   * Whether clients should be routed to this node, and its own state lets another node stop. The
+   * stage never fails.
    *
    * @param toPublish whether the node must also accept messages; otherwise serving consumers is
    *     enough

@@ -44,6 +44,27 @@ class ClusterTextTest {
   }
 
   @Test
+  void aCutLinkIsNamedOnceAndCostsTheSpareReplica() {
+    ClusterResponse cluster =
+        cluster("abc", List.of(), cut(group(0, "abc"), "c", "b"), cut(group(1, "abc"), "c", "b"));
+
+    assertThat(cluster.groups()).extracting(GroupResponse::failuresTolerated).containsOnly(0);
+    assertThat(cluster.inSyncReplicas()).hasValue(2);
+    assertThat(text(cluster))
+        .containsOnlyOnce("cannot reach")
+        .contains("Nodes b and c cannot reach each other.", "do not stop another node");
+  }
+
+  @Test
+  void aNodeWithoutLinksIsNamedUnlessItIsDown() {
+    assertThat(text(cluster("abc", List.of(), cut(cut(group(1, "abc"), "c", "a"), "c", "b"))))
+        .contains("Node c has no working link to a or b.")
+        .doesNotContain("cannot reach");
+    assertThat(text(cluster("abE", List.of(), cut(cut(group(1, "abE"), "a", "E"), "b", "E"))))
+        .doesNotContain("link", "cannot reach");
+  }
+
+  @Test
   void onlyRegisteredNodesAreListed() {
     assertThat(cluster("", List.of(), group(1, "abc")).members()).hasSize(4);
     assertThat(cluster("abC", List.of(), group(1, "abC")).members())
@@ -79,7 +100,7 @@ class ClusterTextTest {
   @Test
   void aRepairShowsItsProgressOrWhatBlocksIt() {
     List<String> full = List.of("no space");
-    var adding = new Replica("d:1", ReplicaState.ADDING, true, 40);
+    var adding = new Replica("d:1", ReplicaState.ADDING, true, 40, List.of());
     ClusterResponse moving = cluster("abCd", full, group(1, "abC", adding));
     ClusterResponse blocked = cluster("abCd", full, group(1, "abC"));
 
@@ -94,12 +115,28 @@ class ClusterTextTest {
         .replaceAll(" +", " ");
   }
 
+  /** The same group, in which one node reports that it does not reach another. */
+  private static Group cut(Group group, String from, String to) {
+    List<Replica> replicas = new ArrayList<>();
+    for (Replica old : group.replicas()) {
+      List<String> unreachable = new ArrayList<>(old.unreachable());
+      if (old.address().startsWith(from)) {
+        unreachable.add(to + ":1");
+      }
+      replicas.add(new Replica(old.address(), old.state(), old.online(), 100, unreachable));
+    }
+    return new Group(
+        group.number(), group.hasMessages(), group.leader(), replicas, 9, group.problem());
+  }
+
   /** An uppercase letter is a dead node. */
   private static Group group(int number, String voters, Replica... added) {
     List<Replica> replicas = new ArrayList<>();
     for (int i = 0; i < voters.length(); i++) {
       char name = voters.charAt(i);
-      replicas.add(new Replica(name + ":1", ReplicaState.MEMBER, Character.isLowerCase(name), 100));
+      replicas.add(
+          new Replica(
+              name + ":1", ReplicaState.MEMBER, Character.isLowerCase(name), 100, List.of()));
     }
     boolean hasQuorum = replicas.stream().filter(Replica::online).count() > voters.length() / 2;
     replicas.addAll(List.of(added));

@@ -54,8 +54,15 @@ public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> w
    * @param online whether its node responds and runs this replica
    * @param copiedPercent 0 to 99 while it is being built or catches up from a snapshot; otherwise
    *     100
+   * @param unreachable the nodes with other replicas of the group that its node does not reliably
+   *     reach on both the Raft port and the cluster port; empty if its node does not respond
    */
-  public record Replica(String address, ReplicaState state, boolean online, int copiedPercent) {}
+  public record Replica(
+      String address,
+      ReplicaState state,
+      boolean online,
+      int copiedPercent,
+      List<String> unreachable) {}
 
   /**
    * A Raft group.

@@ -35,7 +35,8 @@ record RaftMetrics(List<ReplicaSummary> replicas) {
     GaugeSnapshot.Builder gauge =
         GaugeSnapshot.builder()
             .name("herald_raft_group_failures_tolerated")
-            .help("How many more of the group's voters can fail before it loses its quorum.");
+            .help(
+                "How many more voters can fail before the group loses its quorum, given their links.");
     for (GroupResponse group : cluster.groups()) {
       gauge.dataPoint(
           GaugeDataPointSnapshot.builder()

@@ -2,6 +2,7 @@ package io.herald.http.response;
 
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.cluster.membership.VoterLinks;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -9,8 +10,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.IntFunction;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -36,6 +39,8 @@ public record ClusterResponse(
     List<String> warnings) {
   private static final int REPLICATION_FACTOR = 3;
   private static final int STALLED_SECONDS = 60;
+  private static final String LINK_ADVICE =
+      "the nodes' logs, and the Raft port and the cluster port in both directions.";
 
   /** A word of the form {@code host:port}. */
   private static final Pattern ADDRESS = Pattern.compile("(?<![^ (])[^ (=,]+:[0-9]+");
@@ -145,19 +150,21 @@ public record ClusterResponse(
         .min();
   }
 
-  /** Without a leader, there is nothing to be in sync with, and every surviving replica counts. */
   private int inSyncReplicas(GroupResponse group) {
-    Predicate<String> isInSync =
-        address ->
-            group.leader().map(address::equals).orElse(true)
-                || replica(address, group.number()).filter(ReplicaSummary::inSync).isPresent();
-    return (int) group.survivors().stream().filter(isInSync).count();
+    return (int) group.survivors().stream().filter(address -> isInSync(address, group)).count();
+  }
+
+  /** Without a leader, there is nothing to be in sync with, and every surviving replica counts. */
+  private boolean isInSync(String address, GroupResponse group) {
+    return group.leader().map(address::equals).orElse(true)
+        || replica(address, group.number()).filter(ReplicaSummary::inSync).isPresent();
   }
 
   /** What is wrong with the replicas, most urgent first, as sentences for the operator. */
   public List<String> replicationAlerts() {
     List<String> alerts = new ArrayList<>(outages());
     warnings.forEach(warning -> alerts.add(sentence(warning)));
+    alerts.addAll(linkWarnings());
     alerts.addAll(stallWarnings());
     underReplicationWarning().ifPresent(alerts::add);
     return alerts.stream().map(this::withNames).toList();
@@ -242,9 +249,43 @@ public record ClusterResponse(
                 + " under-replicated: do not stop another node.");
   }
 
-  /** The in-sync replicas beyond a majority of the group's voters; negative without one. */
+  /** How many more of the group's voters can fail; negative without a quorum that is in sync. */
   private int spareReplicas(GroupResponse group) {
-    return inSyncReplicas(group) - (group.voters().size() / 2 + 1);
+    return VoterLinks.of(group.replicas()).failuresTolerated(address -> isInSync(address, group));
+  }
+
+  /** Names the running nodes that share a group and cannot reach each other. */
+  private List<String> linkWarnings() {
+    Set<String> cut = new TreeSet<>();
+    Map<String, Set<String>> isolated = new TreeMap<>();
+    for (GroupResponse group : groups) {
+      VoterLinks links = VoterLinks.of(group.replicas());
+      List<ClusterLayout.Replica> running =
+          links.voters().stream().filter(it -> isReachable(it) || !links.isIsolated(it)).toList();
+      for (ClusterLayout.Replica one : running) {
+        for (ClusterLayout.Replica other :
+            links.cutFrom(one).stream().filter(running::contains).toList()) {
+          if (links.isIsolated(one)) {
+            isolated.computeIfAbsent(one.address(), any -> new TreeSet<>()).add(other.address());
+          } else if (!links.isIsolated(other) && one.address().compareTo(other.address()) < 0) {
+            cut.add(
+                "Nodes %s and %s cannot reach each other. Check %s"
+                    .formatted(one.address(), other.address(), LINK_ADVICE));
+          }
+        }
+      }
+    }
+    List<String> all = new ArrayList<>(cut);
+    isolated.forEach(
+        (node, others) ->
+            all.add(
+                "Node %s has no working link to %s. Unless it is starting, check %s"
+                    .formatted(node, String.join(" or ", others), LINK_ADVICE)));
+    return all;
+  }
+
+  private boolean isReachable(ClusterLayout.Replica replica) {
+    return member(replica.address()).filter(MemberResponse::reachable).isPresent();
   }
 
   /** A warning for each replica that is out of sync and has made no progress for a minute. */

@@ -2,7 +2,7 @@ package io.herald.http.response;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.cluster.membership.ClusterLayout;
-import io.herald.cluster.membership.ClusterLayout.ReplicaState;
+import io.herald.cluster.membership.VoterLinks;
 import java.util.List;
 import java.util.Optional;
 
@@ -11,7 +11,8 @@ import java.util.Optional;
  *
  * @param topics the first 1000 of its known topics, sorted; empty unless it has a problem
  * @param topicCount the number of those topics, without the limit
- * @param failuresTolerated how many more of its voters can fail before it loses its quorum
+ * @param failuresTolerated how many more of its voters can fail before it loses its quorum; see
+ *     {@link VoterLinks}
  */
 @JsonInclude(JsonInclude.Include.NON_ABSENT)
 public record GroupResponse(
@@ -53,7 +54,7 @@ public record GroupResponse(
 
   /** The replicas that count toward the quorum. */
   public List<ClusterLayout.Replica> voters() {
-    return replicas.stream().filter(each -> each.state() != ReplicaState.ADDING).toList();
+    return VoterLinks.of(replicas).voters();
   }
 
   /** The cluster addresses of the voters that are online. */

@@ -1673,13 +1673,14 @@ schemas:
       problem?: string Why the group is unavailable, and what helps.
       topics: string[] If it has a problem, the first 1000 of its topics that the lookup registry knows.
       topic_count: integer The number of those topics, without the limit.
-      failures_tolerated: integer How many more of its voters can fail before it loses its quorum.
+      failures_tolerated: integer How many more of its voters can fail before it loses its quorum, given the links between them.
   GroupReplica:
     fields:
       address: string The node's cluster address.
       state: enum(member,adding,removing) Its part in a move.
       online: boolean
       copied_percent: integer Below 100 while it is being copied.
+      unreachable: string[] The nodes with other replicas of the group that its node does not reliably reach. Empty if its node does not respond.
   Member:
     fields:
       name: string

@@ -130,6 +130,20 @@ record Availability(Stage stage) {
     expect(node + " reports that it is not ready", FAILOVER_LIMIT, List.of(check));
   }
 
+  /** No node may report that a Raft group tolerates a failure. */
+  void expectNoSpareVoter() throws Exception {
+    List<Check> checks = new ArrayList<>();
+    for (ClusterNode node : stage.cluster().running()) {
+      checks.add(
+          () ->
+              node.lookup().get("/cluster").json().findValuesAsText("failures_tolerated").stream()
+                  .filter(count -> !count.equals("0"))
+                  .map(count -> node + " reports that a group tolerates a failure")
+                  .findAny());
+    }
+    expect("no group tolerates a failure", FAILOVER_LIMIT, checks);
+  }
+
   /** No running node may acknowledge a publish that is sent from now on. */
   void expectNoAcknowledgment(String when) throws Exception {
     List<Check> checks = new ArrayList<>();

@@ -71,6 +71,7 @@ final class NetworkFaults {
         "a cut link",
         (leader, others) -> {
           dropBothWays(stage, leader, stage.any(others));
+          new Availability(stage).expectNoSpareVoter();
           return stage.cluster().nodes();
         });
   }

@@ -133,6 +133,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   private final Contacts contacts;
   private final HealthMonitor health;
   private final Standings standings;
+  private final LinkReadiness links;
   private final StartupProgress startup;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final ScheduledExecutorService syncing = thread("herald-replica-sync");
@@ -179,6 +180,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     this.leadership =
         new RaftLeadership(
             settings, connections, contacts, this::survey, standings, new LeadershipEvents());
+    this.links = new LinkReadiness(settings.self());
     this.startup = new StartupProgress(settings.failureAfter());
   }
 
@@ -741,6 +743,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       statuses.request(
           settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
       contacts.update(connections.takeBroken());
+      checkLinks(survey());
+    }
+
+    private void checkLinks(Survey all) {
+      links.update(all.links(), System.nanoTime());
+      statuses.request(all.withMissingLinks());
     }
   }
 
@@ -925,13 +933,13 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         : monitor.lagging();
   }
 
-  /** The reason why this node cannot forward requests to other leaders; empty if it can. */
+  /** Why missing links to other nodes make this node unready; empty if they do not. */
   public Optional<String> cutOffReason() {
     return contacts.isClusterPortCutOff()
         ? Optional.of(
             "this node reaches other nodes on the Raft port, but none on the cluster port, so it"
                 + " cannot use the topics that they lead. Check the firewall")
-        : Optional.empty();
+        : links.reason();
   }
 
   /** When this cluster's data was restored from a backup, in epoch milliseconds; 0 = never. */

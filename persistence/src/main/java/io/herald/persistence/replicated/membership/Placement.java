@@ -327,7 +327,7 @@ public final class Placement {
    */
   private void checkArchives() {
     for (Endpoint node : withoutArchive) {
-      if (survey.statuses().get(node).activity().health().contacts().size() > 0) {
+      if (!survey.contacts(node).isEmpty()) {
         warnings.add(
             ("Node %s has not read the --archive that the other nodes use,"
                     + " so it leads a Raft group only if no other node can."

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.membership;
 
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
+import io.herald.cluster.membership.VoterLinks;
 import io.herald.config.Endpoint;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -352,23 +353,56 @@ public final class Survey {
 
   public ClusterLayout.Group layout(
       int group, Optional<Endpoint> leader, Optional<String> problem) {
-    List<ClusterLayout.Replica> replicas =
-        Stream.concat(
-                presumedNodes(group).stream(),
-                map.assignment().of(group).stream().filter(node -> map.node(node).isPresent()))
-            .distinct()
-            .map(node -> replica(group, node))
-            .toList();
     return new ClusterLayout.Group(
         group,
         KeySpace.hasMessages(group),
         leader.map(Endpoint::toString),
-        replicas,
+        replicas(group),
         bytes(group),
         problem);
   }
 
-  private ClusterLayout.Replica replica(int group, Endpoint node) {
+  /** The links between the voters of each group. */
+  public List<VoterLinks> links() {
+    return groups().mapToObj(group -> VoterLinks.of(replicas(group))).toList();
+  }
+
+  /**
+   * The responding nodes that report a missing link to another responding voter of a group. Their
+   * statuses should be refreshed often, so that a new or repaired link counts at once.
+   */
+  public List<Endpoint> withMissingLinks() {
+    return groups()
+        .mapToObj(group -> presumedNodes(group).stream().filter(statuses::containsKey).toList())
+        .flatMap(nodes -> nodes.stream().filter(node -> !unreachable(node, nodes).isEmpty()))
+        .distinct()
+        .toList();
+  }
+
+  /** The peers that a responding node reliably reaches. */
+  Set<Endpoint> contacts(Endpoint node) {
+    return statuses.get(node).activity().health().contacts();
+  }
+
+  private List<String> unreachable(Endpoint node, List<Endpoint> among) {
+    return among.stream()
+        .filter(other -> statuses.containsKey(node) && !other.equals(node))
+        .filter(other -> !contacts(node).contains(other))
+        .map(Endpoint::toString)
+        .toList();
+  }
+
+  private List<ClusterLayout.Replica> replicas(int group) {
+    List<Endpoint> nodes =
+        Stream.concat(
+                presumedNodes(group).stream(),
+                map.assignment().of(group).stream().filter(node -> map.node(node).isPresent()))
+            .distinct()
+            .toList();
+    return nodes.stream().map(node -> replica(group, node, unreachable(node, nodes))).toList();
+  }
+
+  private ClusterLayout.Replica replica(int group, Endpoint node, List<String> unreachable) {
     Optional<GroupStatus> part =
         parts(group).stream().filter(each -> each.self().node().equals(node)).findFirst();
     int all = GroupStatus.Content.ALL_COPIED;
@@ -381,7 +415,8 @@ public final class Survey {
           node.toString(),
           ReplicaState.ADDING,
           part.isPresent(),
-          hasData ? Math.min(copied, all - 1) : 0);
+          hasData ? Math.min(copied, all - 1) : 0,
+          unreachable);
     }
     List<Endpoint> assigned = map.assignment().of(group);
     boolean stays = assigned.isEmpty() || assigned.contains(node);
@@ -389,7 +424,8 @@ public final class Survey {
         node.toString(),
         stays ? ReplicaState.MEMBER : ReplicaState.REMOVING,
         part.isPresent(),
-        copied);
+        copied,
+        unreachable);
   }
 
   public ClusterLayout.Node layout(Assignment.Node node, Duration silence) {

@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -156,9 +157,12 @@ final class SurveyedCluster {
   private NodeStatus.Activity activity(RaftMember self, List<GroupStatus> parts) {
     Map<Integer, KnownLeader> leaders = new HashMap<>();
     parts.forEach(part -> leaders.put(part.number(), new KnownLeader(self, 1)));
+    Set<Endpoint> contacts = new HashSet<>();
+    zones.keySet().stream()
+        .filter(other -> !other.equals(self))
+        .forEach(other -> contacts.add(other.node()));
     var health =
-        new NodeHealth(
-            NodeHealth.Condition.HEALTHY, "", NodeHealth.INITIAL.disk(), Set.of(node(0)));
+        new NodeHealth(NodeHealth.Condition.HEALTHY, "", NodeHealth.INITIAL.disk(), contacts);
     return new NodeStatus.Activity(
         leaders, health, Set.of(), "", archives.getOrDefault(self, 0), Set.of());
   }
