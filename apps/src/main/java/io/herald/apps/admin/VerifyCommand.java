@@ -381,7 +381,7 @@ public final class VerifyCommand implements Callable<Integer> {
         out.println(
             seen.waitingBatches()
                 + " batches in the commit log will be written to their logs at the next start,"
-                + " which may repair damage at the ends of logs");
+                + " or when their missing files are back, which may repair damage at the ends of logs");
       }
       out.println(isClean ? "nothing is damaged" : seen.damagedPlaces() + " damaged locations");
     }

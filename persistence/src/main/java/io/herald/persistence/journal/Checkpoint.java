@@ -138,6 +138,9 @@ public final class Checkpoint implements AutoCloseable {
             addOther(name.path(), parts);
           }
           Path directory = store.dataDirectory().snapshots().resolve(EscapedName.of(persistenceId));
+          for (Path kept : KeptBatches.in(directory)) {
+            addOther(kept, parts);
+          }
           addOther(directory.resolve(EscapedName.ID_FILE), parts);
         });
   }

@@ -327,6 +327,12 @@ final class CommitLog {
     return done;
   }
 
+  static ByteBuffer fileHeader(long firstGroup) {
+    var header = ByteBuffer.allocate(HEADER_BYTES);
+    header.putLong(CommitFile.MAGIC).putInt(CommitFile.VERSION).putInt(0).putLong(firstGroup);
+    return header.putInt(checksum(header)).flip();
+  }
+
   private static int checksum(ByteBuffer header) {
     return LogRecord.crc32c(header.duplicate().position(0).limit(CHECKED_BYTES));
   }
@@ -391,20 +397,13 @@ final class CommitLog {
       allocate(end + bytes, bytesMax);
       WriteBuffer buffer = file.writeAt(end);
       if (end == 0) {
-        putHeader(buffer.room(HEADER_BYTES), group.number());
+        buffer.put(fileHeader(group.number()));
       }
       group.writeTo(buffer);
       end = buffer.finish();
       for (PlacedBatch placement : group.placements()) {
         dirtyFiles.putIfAbsent(placement.file(), placement.log());
       }
-    }
-
-    private static void putHeader(ByteBuffer target, long firstGroup) {
-      var header = ByteBuffer.allocate(HEADER_BYTES);
-      header.putLong(MAGIC).putInt(VERSION).putInt(0).putLong(firstGroup);
-      header.putInt(checksum(header));
-      target.put(header.flip());
     }
 
     private void allocate(long needed, long bytesMax) throws IOException {
@@ -501,6 +500,23 @@ final class CommitLog {
             position,
             records);
       }
+
+      /** Encodes a group that contains only this batch. */
+      ByteBuffer toGroup(long number) {
+        int bodyBytes = ENTRY_BYTES + name.length() + records.remaining();
+        var group = ByteBuffer.allocate(HEADER_BYTES + bodyBytes + CHECKSUM_BYTES);
+        group.put(header(number, bodyBytes));
+        group.putShort((short) name.length()).put(name.getBytes(StandardCharsets.US_ASCII));
+        group.putLong(firstSequenceNr).putInt(incarnation).putLong(position);
+        group.putInt(records.remaining()).put(records.duplicate());
+        return group.putInt(LogRecord.crc32c(group.slice(HEADER_BYTES, bodyBytes))).flip();
+      }
+    }
+
+    private static ByteBuffer header(long number, long bodyBytes) {
+      var header = ByteBuffer.allocate(HEADER_BYTES);
+      header.putInt(MAGIC).putInt(0).putLong(number).putLong(bodyBytes);
+      return header.putInt(checksum(header)).flip();
     }
 
     /** The body without the checksum at its end, or null if the checksum is wrong. */
@@ -529,10 +545,7 @@ final class CommitLog {
     }
 
     void writeTo(WriteBuffer buffer) throws IOException {
-      var header = ByteBuffer.allocate(HEADER_BYTES);
-      header.putInt(MAGIC).putInt(0).putLong(number).putLong(bodyBytes());
-      header.putInt(checksum(header));
-      buffer.put(header.flip());
+      buffer.put(header(number, bodyBytes));
       buffer.startChecksum();
       for (PlacedBatch placement : placements) {
         byte[] name = placement.log().directoryName();

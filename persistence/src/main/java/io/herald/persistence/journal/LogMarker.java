@@ -16,7 +16,7 @@ import java.util.Optional;
  * fsynced: the file system stores them within seconds, and a lost marker only weakens the check.
  */
 final class LogMarker {
-  private static final String SUFFIX = ".exists";
+  static final String SUFFIX = ".exists";
 
   private LogMarker() {}
 

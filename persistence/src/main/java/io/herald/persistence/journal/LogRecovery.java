@@ -43,6 +43,7 @@ record LogRecovery(
     List<LogFile> files = hasDirectory ? files() : List.of();
     long deletedTo = hasDirectory ? deletedTo(files) : 0;
     dropDeleted(files, deletedTo);
+    restoreKeptBatches(files);
     long highest = deletedTo;
     long end = LogFile.HEADER_BYTES;
     if (!files.isEmpty()) {
@@ -77,6 +78,16 @@ record LogRecovery(
     if (log.lacksItsEnd()) {
       long highest = log.view().highestSequenceNr();
       context.repairs().add(RepairReport.missingFile(persistenceId, directory, highest, 0));
+    }
+  }
+
+  /** Completes the files that were missing or unreadable when the commit log was replayed. */
+  private void restoreKeptBatches(List<LogFile> files) throws IOException {
+    for (LogFile file : files) {
+      List<Path> kept = KeptBatches.of(context.data(), file.path());
+      if (!kept.isEmpty()) {
+        new CommitReplay(context.storage(), context.data(), 1).restoreKept(file.path(), kept);
+      }
     }
   }
 

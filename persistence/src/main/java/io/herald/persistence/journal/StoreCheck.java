@@ -41,7 +41,7 @@ public final class StoreCheck {
    * @param bytes total size of all event files
    * @param snapshots number of snapshot files, including damaged ones
    * @param waitingBatches batches in the commit log that the next startup will write to their log
-   *     files
+   *     files, and {@link KeptBatches}
    */
   public record Summary(
       long damagedPlaces,
@@ -161,7 +161,11 @@ public final class StoreCheck {
   }
 
   private void countWaiting() throws IOException {
-    for (Path path : FileStatus.listIfExists(data.commit())) {
+    List<Path> paths = new ArrayList<>(FileStatus.listIfExists(data.commit()));
+    for (Path directory : directories(data.snapshots())) {
+      paths.addAll(KeptBatches.in(directory));
+    }
+    for (Path path : paths) {
       if (path.toString().endsWith(CommitLog.SUFFIX)) {
         try (Storage.File file = storage.open(path)) {
           countWaiting(new CommitLog.Reader(file));
