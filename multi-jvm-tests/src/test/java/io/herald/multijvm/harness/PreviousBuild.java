@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "91b292c54e95adcfb1c8c3d7a32e0b61e94588d3";
+  private static final String COMMIT = "a9dc9ee7fd2c520aedba90c82c7f3b5b3f010bdb";
 
   private static final List<String> MODULES =
       List.of(
