@@ -7,12 +7,22 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Tracks a node's disk operations in progress, both those of the store and those of Raft. A stalled
  * disk causes no error, so the age of these operations is the only evidence of it. Thread-safe.
  */
 public final class DiskTimer {
+  /** The name of a read. */
+  static final String READING = "reading";
+
+  /**
+   * A read counts as waiting only from this age on. Only leaders serve consumers, so shorter reads
+   * would make any leader look slower than its followers.
+   */
+  private static final long READ_NANOS_MIN = TimeUnit.SECONDS.toNanos(1);
+
   private final Set<Operation> running = ConcurrentHashMap.newKeySet();
 
   /** A disk operation that is in progress until it is closed. Closing it again has no effect. */
@@ -71,6 +81,9 @@ public final class DiskTimer {
   /** How long the oldest operation in progress has waited, in nanoseconds; 0 if there is none. */
   public long longestWaitNanos() {
     long now = NodeClock.monotonicNanos();
-    return running.stream().mapToLong(each -> each.ageNanos(now)).reduce(0, Math::max);
+    return running.stream()
+        .filter(each -> !each.name.equals(READING) || each.ageNanos(now) >= READ_NANOS_MIN)
+        .mapToLong(each -> each.ageNanos(now))
+        .reduce(0, Math::max);
   }
 }

@@ -206,7 +206,7 @@ final class StoreMonitor implements AutoCloseable {
 
     @Override
     public int read(ByteBuffer target, long position) throws IOException {
-      return timer.call("reading", path, () -> file.read(target, position));
+      return timer.call(DiskTimer.READING, path, () -> file.read(target, position));
     }
 
     @Override

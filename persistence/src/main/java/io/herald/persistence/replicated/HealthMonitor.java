@@ -39,18 +39,19 @@ final class HealthMonitor {
 
   /**
    * Adds a sample of the disk's wait; see {@link DiskWindow}. The disk is slow if it is much slower
-   * than those of most neighbors, because only then can the groups commit faster without it.
+   * than those of all neighbors that respond, because idle neighbors alone prove nothing. At least
+   * two must respond, or no group could commit without this disk.
    *
-   * @param neighbors the number of nodes that share a group with this one
-   * @param known the latest reports of those neighbors that respond
-   * @param fresh those of the reports that have just arrived. Only they can make the disk count as
+   * @param known the latest reports of the nodes that share a group with this one, and respond
+   * @param areFresh whether all of them have just arrived. Only then can the disk start to count as
    *     slow, because an older report may predate a stall that affects all nodes
    */
-  synchronized void sample(
-      long waitMillis, int neighbors, Collection<DiskWait> known, Collection<DiskWait> fresh) {
+  synchronized void sample(long waitMillis, Collection<DiskWait> known, boolean areFresh) {
     disk = window.add(waitMillis);
-    long faster = (isDiskSlow ? known : fresh).stream().filter(disk::isMuchLongerThan).count();
-    isDiskSlow = faster > 1 && 2 * faster > neighbors;
+    isDiskSlow =
+        (isDiskSlow || areFresh)
+            && known.size() > 1
+            && known.stream().allMatch(disk::isMuchLongerThan);
   }
 
   /** Makes this node count as {@link Condition#COOLING_DOWN} for the full cooldown. */

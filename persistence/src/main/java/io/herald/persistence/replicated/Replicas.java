@@ -48,6 +48,7 @@ import io.herald.persistence.replicated.raft.RemoteBackupPart;
 import io.herald.persistence.replicated.raft.RemoteReplica;
 import io.herald.persistence.replicated.raft.ReplicaComparison;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
+import io.herald.persistence.replicated.raft.ReplicaGroup.PendingIo;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.raft.StoredIdentity;
 import io.herald.persistence.replicated.raft.transport.RaftConnections;
@@ -68,7 +69,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -602,23 +602,20 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     /** A neighbor's report is fresh if it has arrived within this time. */
     private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
-    /** The Raft logs that have entries to fsync, each with its last fsynced index. */
-    private final Map<LocalReplica, Unsynced> unsynced = new HashMap<>();
+    private final Map<LocalReplica, Map<PendingIo, DiskTimer.Operation>> pending = new HashMap<>();
 
     private int samples;
-
-    private record Unsynced(OptionalLong after, DiskTimer.Operation waiting) {}
 
     void run() {
       long now = System.nanoTime();
       groups.forEach(each -> each.group().queue().expire(now));
-      groups.forEach(this::timeRaftLog);
+      groups.forEach(this::timeRatis);
       Set<Endpoint> neighbors = groups.isEmpty() ? Set.of() : members.neighbors();
+      List<DiskWait> others = diskWaits(statuses.trusted(), neighbors);
+      boolean areFresh =
+          diskWaits(statuses.receivedSince(now - FRESH_NANOS), neighbors).equals(others);
       health.sample(
-          TimeUnit.NANOSECONDS.toMillis(store.diskTimer().longestWaitNanos()),
-          neighbors.size(),
-          diskWaits(statuses.trusted(), neighbors),
-          diskWaits(statuses.receivedSince(now - FRESH_NANOS), neighbors));
+          TimeUnit.NANOSECONDS.toMillis(store.diskTimer().longestWaitNanos()), others, areFresh);
       updateHealth();
       if (++samples % DiskWindow.SAMPLES_PER_SECOND == 0) {
         standings.round(groups);
@@ -637,21 +634,19 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
           .toList();
     }
 
-    /**
-     * Counts a Raft log whose fsyncs make no progress as a pending disk operation. Ratis reports
-     * only the fsync itself, and not the creation, preallocation or renaming of a segment.
-     */
-    private void timeRaftLog(LocalReplica replica) {
-      OptionalLong after = replica.group().unsyncedAfter();
-      if (unsynced.containsKey(replica) && !unsynced.get(replica).after().equals(after)) {
-        unsynced.remove(replica).waiting().close();
+    /** Keeps the operations that Ratis is waiting for registered with the {@link DiskTimer}. */
+    private void timeRatis(LocalReplica replica) {
+      Map<PendingIo, DiskTimer.Operation> ended = pending.getOrDefault(replica, new HashMap<>());
+      Map<PendingIo, DiskTimer.Operation> running = new HashMap<>();
+      for (PendingIo io : replica.group().pendingIo()) {
+        running.put(
+            io,
+            ended.containsKey(io)
+                ? ended.remove(io)
+                : store.diskTimer().begin(io.name(), replica.files()));
       }
-      if (after.isPresent() && !unsynced.containsKey(replica)) {
-        unsynced.put(
-            replica,
-            new Unsynced(
-                after, store.diskTimer().begin("writing the Raft log in", replica.files())));
-      }
+      ended.values().forEach(DiskTimer.Operation::close);
+      pending.put(replica, running);
     }
   }
 

@@ -23,7 +23,7 @@ class HealthMonitorTest {
   private final DiskWindow others = new DiskWindow();
   private Map<Condition, String> problems = Map.of();
   private int responding = 2;
-  private int fresh = 2;
+  private boolean areFresh = true;
   private long nowMillis;
 
   /** A disk that keeps one operation waiting at the start of each period. */
@@ -39,8 +39,7 @@ class HealthMonitorTest {
     for (long millis = 0; millis < 120_000; millis += 1000 / DiskWindow.SAMPLES_PER_SECOND) {
       DiskWait reported = others.add(theirs.applyAsLong(millis));
       List<DiskWait> both = List.of(reported, reported);
-      monitor.sample(
-          own.applyAsLong(millis), 2, both.subList(0, responding), both.subList(0, fresh));
+      monitor.sample(own.applyAsLong(millis), both.subList(0, responding), areFresh);
       monitor.update(problems, Set.of(), TimeUnit.MILLISECONDS.toNanos(nowMillis + millis));
       if (monitor.health().condition() == wanted) {
         nowMillis += millis;
@@ -75,14 +74,24 @@ class HealthMonitorTest {
 
   @Test
   void aDiskIsNotSlowByOutdatedReportsOrWhileTheGroupsNeedIt() {
-    fresh = 0;
+    areFresh = false;
     assertThat(secondsUntil(Condition.DISK_SLOW, HUNG, IDLE)).isNegative();
-    fresh = 2;
+    areFresh = true;
     assertThat(secondsUntil(Condition.DISK_SLOW, HUNG, IDLE)).isZero();
-    fresh = 0;
+    areFresh = false;
     assertThat(secondsUntil(Condition.COOLING_DOWN, millis -> 9000, IDLE)).isNegative();
     responding = 1;
     assertThat(secondsUntil(Condition.COOLING_DOWN, millis -> 9000, IDLE)).isZero();
+  }
+
+  @Test
+  void aBusyDiskIsNotSlowMerelyBecauseMostNeighborsAreIdle() {
+    var idle = new DiskWait(0, 0);
+    for (int sample = 0; sample < 100; sample++) {
+      monitor.sample(200, List.of(idle, idle, idle, new DiskWait(200, 200)), true);
+    }
+    monitor.update(problems, Set.of(), 0);
+    assertThat(monitor.health().condition()).isEqualTo(Condition.HEALTHY);
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.disk;
 
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
+import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import java.io.IOException;
@@ -73,6 +74,8 @@ public final class ReplicaRestarter {
 
   private void restart(LocalReplica replica, Restarts state) throws IOException {
     Path files = replica.files();
+    // If all reads fail, this fails first, so that the replica is not taken for damaged.
+    var unusedIdentity = DiskIdentity.read(files.getParent());
     try {
       RaftFiles.prepareRestart(files, state.syncedIndex);
       var unused = StartupDiskCheck.checkFiles(files, entry -> {});

@@ -314,6 +314,7 @@ public record StartupDiskCheck(
    */
   static long checkFiles(Path group, Consumer<StoredEntry> unapplied) throws IOException {
     RaftFiles.restoreVote(group);
+    var unused = StoredEntry.configuration(group); // Ratis would ignore an unreadable one
     AppliedState applied = AppliedState.read(group);
     long last = StoredEntry.readAll(group, applied, applied.index(), unapplied);
     try {

@@ -30,7 +30,7 @@ public record NodeHealth(
     LACKS_ARCHIVE,
     /** Its disk is full, and the other nodes have enough space. */
     DISK_FULL,
-    /** Its disk is much slower than those of most of its neighbors. */
+    /** Its disk is much slower than those of its neighbors. */
     DISK_SLOW,
     /** Its replica of the group in question is damaged or incomplete. Never applies to a node. */
     DAMAGED,

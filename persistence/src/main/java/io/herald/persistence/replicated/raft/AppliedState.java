@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.raft;
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.raft.RemoteReplica.Lengths;
+import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles.DamagedException;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -54,7 +55,7 @@ public record AppliedState(
     if (!FileStatus.exists(file)) {
       return initial();
     }
-    byte[] content = Files.readAllBytes(file);
+    byte[] content = RaftFiles.readAll(file);
     if (content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content)) {
       throw new DamagedException(file + " is corrupt");
     }

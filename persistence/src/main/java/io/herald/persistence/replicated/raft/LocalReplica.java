@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -11,7 +12,6 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
-import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;
@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -86,6 +87,8 @@ public final class LocalReplica {
   private volatile boolean isSuspended;
   private long formerBytes; // bytes applied by earlier state machines; guarded by this
   private long updatedNanos = System.nanoTime(); // the last successful update or warning
+  private OptionalLong unsavedTerm = OptionalLong.empty(); // at the last call of diskError()
+  private long unsavedSinceNanos;
   private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
 
   /**
@@ -264,9 +267,18 @@ public final class LocalReplica {
     return diskError().isPresent() || division().getInfo().getLifeCycleState().isClosingOrClosed();
   }
 
-  /** The error of a failed write to the files of the running replica; empty if there is none. */
-  public Optional<Throwable> diskError() throws IOException {
-    return machine.isPresent() && RatisInternals.hasUnsavedTerm(division())
+  /**
+   * The error of a failed write to the files of the running replica; empty if there is none. Ratis
+   * does not report a failure to store its term, after which a candidate never asks for votes
+   * again. A term that stays unsaved therefore counts as an error. Not thread-safe.
+   */
+  public Optional<Throwable> diskError() {
+    OptionalLong term = group.unsavedTerm();
+    if (term.isEmpty() || !term.equals(unsavedTerm)) {
+      unsavedTerm = term;
+      unsavedSinceNanos = System.nanoTime();
+    }
+    return System.nanoTime() - unsavedSinceNanos > Timeouts.FAILOVER.toNanos()
         ? Optional.of(new IOException("the vote could not be written"))
         : machine.flatMap(ReplicaStateMachine::diskError);
   }
@@ -399,11 +411,15 @@ public final class LocalReplica {
     }
 
     Admission.Step next = nextStep(others);
-    if (changesReplica(next)) {
+    if (changesReplica(next) && (!isSuspended || next == Admission.Step.PASS)) {
       next = nextStep(refetch.get());
     }
     if (next == Admission.Step.WAIT || !mayChange()) {
       return; // replica placement does not change while there is no leader
+    }
+    if (isSuspended && next != Admission.Step.PASS) {
+      return; // it still has its log, and may only delete it to free space once it has been
+      // replaced
     }
     boolean changes = changesReplica(next);
     step = next;
@@ -444,7 +460,7 @@ public final class LocalReplica {
   }
 
   private boolean mayChange() {
-    return !hasWithdrawn && !isSuspended && !isSuperseded() && identity.current().mayChange(number);
+    return !hasWithdrawn && !isSuperseded() && identity.current().mayChange(number);
   }
 
   private Admission.Step nextStep(Collection<GroupStatus> others) {
@@ -532,7 +548,7 @@ public final class LocalReplica {
       Optional<ReplicaStateMachine> unstarted = machine;
       if (unstarted.isPresent() && !isJoined()) {
         machine(null);
-        unstarted.get().release();
+        unstarted.get().abandon();
       }
       throw failure;
     }
@@ -571,6 +587,7 @@ public final class LocalReplica {
       stopGroup();
     }
     RaftFiles.deleteAll(files());
+    isSuspended = false;
     discardQuarantine();
     for (String id : ReplicaStateMachine.allIds(store, group.keys())) {
       if (!identity.current().recovers(id)) {

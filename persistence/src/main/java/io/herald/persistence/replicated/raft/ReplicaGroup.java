@@ -11,8 +11,10 @@ import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -55,6 +57,14 @@ public final class ReplicaGroup {
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final int IN_SYNC_CHECKS = 10;
   private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+  /**
+   * A disk operation that Ratis has yet to complete.
+   *
+   * @param name for messages, in which it precedes the group's directory
+   * @param position an index or term, which differs for the next operation with this name
+   */
+  public record PendingIo(String name, long position) {}
 
   private record Leader(String disk, long sinceNanos) {}
 
@@ -377,10 +387,38 @@ public final class ReplicaGroup {
   }
 
   /**
-   * The Raft log's last fsynced index, if a later entry is waiting for an fsync. Does not block.
+   * Infers the disk operations that Ratis is waiting for, because it reports only the fsync of
+   * entries. Does not block.
    */
-  public OptionalLong unsyncedAfter() {
-    return beforeLastEntry(RaftLog::getFlushIndex);
+  public List<PendingIo> pendingIo() {
+    List<PendingIo> all = new ArrayList<>();
+    beforeLastEntry(RaftLog::getFlushIndex)
+        .ifPresent(index -> all.add(new PendingIo("writing the Raft log in", index)));
+    unsavedTerm().ifPresent(term -> all.add(new PendingIo("writing the vote in", term)));
+    Optional<RaftServer.Division> leading = asVoter().filter(own -> own.getInfo().isLeader());
+    if (leading.isPresent()) {
+      long applied = leading.get().getInfo().getLastAppliedIndex();
+      if (!isStable() && applied < leading.get().getRaftLog().getLastCommittedIndex()) {
+        all.add(new PendingIo("applying the Raft configuration in", applied));
+      }
+      if (transport.hasBlockedAppender(id(), Duration.ofNanos(electionNanos / 2))) {
+        all.add(new PendingIo("reading the Raft log in", 0));
+      }
+    }
+    return all;
+  }
+
+  /** The current term, if Ratis is still storing it or has failed to. Does not block. */
+  public OptionalLong unsavedTerm() {
+    Optional<RaftServer.Division> own = running();
+    long term = own.map(each -> each.getInfo().getCurrentTerm()).orElse(0L);
+    try {
+      return term > 0 && term > own.get().getRaftStorage().getMetadataFile().getMetadata().getTerm()
+          ? OptionalLong.of(term)
+          : OptionalLong.empty();
+    } catch (IOException impossible) { // a replica with a term has already read that file
+      throw new UncheckedIOException(impossible);
+    }
   }
 
   /** The commit index, if this node leads and a later entry is uncommitted. Does not block. */

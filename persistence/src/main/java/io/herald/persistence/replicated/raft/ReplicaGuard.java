@@ -72,7 +72,8 @@ final class ReplicaGuard implements RequestFilter {
     // Read the entry before the term. The leader that committed it then has this term at most, and
     // that leader and all later ones must have the entry (Raft paper, section 5.4).
     TermIndex applied = files.progress().applied();
-    if (request.getLeaderTerm() >= currentTerm.getAsLong()) {
+    long term = currentTerm.getAsLong(); // 0 until Ratis has opened the log
+    if (term > 0 && request.getLeaderTerm() >= term) {
       checkAgree(positions(request), applied);
     }
     if (request.getEntriesCount() > 0 && !hasRoom.getAsBoolean()) {
@@ -116,14 +117,17 @@ final class ReplicaGuard implements RequestFilter {
   }
 
   /**
-   * Once the log matches the leader's up to an entry of the leader's own term, it has everything
-   * that earlier leaders committed, and everything that this replica acknowledged to this leader.
+   * The log has all committed entries once it matches the leader's up to the commit index, and up
+   * to an entry of the leader's own term.
    */
   @Override
   public void onAppended(AppendEntriesRequestProto request) {
     if (files.hasSuspectTail()
         && positions(request).stream()
-            .anyMatch(each -> each.getTerm() == request.getLeaderTerm())) {
+            .anyMatch(
+                each ->
+                    each.getTerm() == request.getLeaderTerm()
+                        && each.getIndex() >= request.getLeaderCommit())) {
       files.trustTail();
     }
   }

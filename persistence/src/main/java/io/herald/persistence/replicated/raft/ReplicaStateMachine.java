@@ -396,14 +396,20 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     }
   }
 
-  /** Releases the files of a replica that has stopped, or that Ratis has failed to start. */
+  /** Closes this state machine's own files, once Ratis has stopped the replica. */
   void release() throws IOException {
-    if (started != null) {
-      started.close(); // after a failed start, Ratis would keep the directory locked
-    }
     if (files != null) {
       files.close();
     }
+  }
+
+  /** Frees everything after Ratis has failed to start the replica, which Ratis itself does not. */
+  void abandon() throws IOException {
+    if (started != null) {
+      started.close();
+      RatisInternals.stopOrphanedEviction(started);
+    }
+    release();
   }
 
   /** Completes when the store has written all entries applied so far, including actor snapshots. */

@@ -11,6 +11,7 @@ import io.herald.persistence.replicated.raft.workarounds.Nomination;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -74,6 +75,7 @@ public final class RaftTransport
   private final RaftConnections connections;
   private final StatusExchange.Service service;
   private final Map<RaftGroupMemberId, LogAppender> appenders = new ConcurrentHashMap<>();
+  private final Set<LogAppender> sending = ConcurrentHashMap.newKeySet();
   private final Map<RaftPeerId, Endpoint> nodes = new ConcurrentHashMap<>();
   private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
       new ConcurrentHashMap<>();
@@ -261,6 +263,7 @@ public final class RaftTransport
       throws IOException {
     LogAppender appender = appender(request.getServerRequest());
     BooleanSupplier isAlive = () -> AppenderCalls.keepAlive(appender, this::heartbeat);
+    sending.add(appender);
     try {
       RequestFilter.of(appender.getServer()).checkSend();
       Endpoint node = node(request.getServerRequest());
@@ -269,7 +272,22 @@ public final class RaftTransport
     } catch (IOException e) {
       AppenderCalls.checkJoining(appender);
       throw new IOException(e); // a subclass such as SocketTimeoutException would end the appender
+    } finally {
+      sending.remove(appender);
     }
+  }
+
+  /**
+   * Whether this leader has sent a follower nothing for some time, although it is not waiting for a
+   * response. Its appender is then blocked on the Raft log.
+   */
+  public boolean hasBlockedAppender(RaftGroupId group, Duration time) {
+    return appenders.entrySet().stream()
+        .filter(each -> each.getKey().getGroupId().equals(group))
+        .map(Map.Entry::getValue)
+        .filter(appender -> appender.isRunning() && !sending.contains(appender))
+        .anyMatch(
+            appender -> appender.getFollower().getLastRpcTime().elapsedTimeMs() > time.toMillis());
   }
 
   private LogAppender appender(RaftRpcRequestProto to) throws IOException {
@@ -304,6 +322,7 @@ public final class RaftTransport
   public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request)
       throws IOException {
     LogAppender appender = appender(request.getServerRequest());
+    sending.add(appender);
     try {
       return RaftServerConfigKeys.Log.Appender.installSnapshotEnabled(server.getProperties())
           ? sendSnapshot(request)
@@ -311,6 +330,8 @@ public final class RaftTransport
     } catch (IOException e) {
       AppenderCalls.checkJoining(appender);
       throw new IOException(e); // Ratis stops the appender on some subclasses
+    } finally {
+      sending.remove(appender);
     }
   }
 

@@ -3,7 +3,6 @@ package io.herald.persistence.replicated.raft.workarounds;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.DiskTimer;
 import java.io.Closeable;
 import java.io.IOException;
@@ -42,23 +41,22 @@ public final class LogProgress implements Closeable {
   private volatile long syncedIndex;
   private long syncedIndexMax = Long.MAX_VALUE; // lower during a truncation; guarded by this
 
-  /** Opens or creates the file in a group's directory. */
-  LogProgress(Path group, DiskTimer timer) throws IOException {
+  /** Opens or creates the file in a group's directory. {@code content} is empty if it is new. */
+  LogProgress(Path group, byte[] content, DiskTimer timer) throws IOException {
     this.path = path(group);
     this.timer = timer;
-    this.applied = read(path, APPLIED_AT);
-    this.syncedIndex = syncedIndex(group);
+    this.applied = read(content, APPLIED_AT);
+    this.syncedIndex = syncedIndex(content);
     Files.createDirectories(path.getParent());
     this.file = FileChannel.open(path, CREATE, WRITE);
   }
 
-  private static Path path(Path group) {
+  static Path path(Path group) {
     return group.resolve(RaftStorageDirectory.STATE_MACHINE_DIR_NAME).resolve(FILE);
   }
 
-  /** The index up to which a stopped replica is known to have fsynced its log; −1 if unknown. */
-  public static long syncedIndex(Path group) throws IOException {
-    return read(path(group), SYNCED_AT).getIndex();
+  static long syncedIndex(byte[] content) {
+    return read(content, SYNCED_AT).getIndex();
   }
 
   /** The index of the last entry that was fsynced, and so may have been acknowledged. */
@@ -111,8 +109,7 @@ public final class LogProgress implements Closeable {
   }
 
   /** A record that is missing or corrupt reads as index −1, like one that was never written. */
-  private static TermIndex read(Path path, int position) throws IOException {
-    byte[] content = FileStatus.exists(path) ? Files.readAllBytes(path) : new byte[0];
+  private static TermIndex read(byte[] content, int position) {
     ByteBuffer record =
         ByteBuffer.wrap(Arrays.copyOf(content, 2 * RECORD_BYTES)).slice(position, RECORD_BYTES);
     long term = record.getLong(0);

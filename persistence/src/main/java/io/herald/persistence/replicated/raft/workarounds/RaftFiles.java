@@ -98,7 +98,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
             return 0;
           }
         };
-    this.progress = new LogProgress(group, timer);
+    this.progress = new LogProgress(group, progressContent(group), timer);
   }
 
   public LogProgress progress() {
@@ -171,9 +171,13 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   /** The configuration that Ratis keeps outside a group's log; empty if there is none. */
   public static Optional<LogEntryProto> configuration(Path group) throws IOException {
     Path file = current(group).resolve(CONFIGURATION);
-    return FileStatus.exists(file)
-        ? Optional.of(LogEntryProto.parseFrom(Files.readAllBytes(file)))
-        : Optional.empty();
+    try {
+      return FileStatus.exists(file)
+          ? Optional.of(LogEntryProto.parseFrom(readAll(file)))
+          : Optional.empty();
+    } catch (InvalidProtocolBufferException corrupt) {
+      throw new DamagedException(file + " is corrupt");
+    }
   }
 
   /** Whether Ratis has created a group's directory but has never started the group. */
@@ -210,23 +214,8 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       return last == Long.MAX_VALUE;
     }
 
-    /**
-     * Reads the whole file.
-     *
-     * @throws DamagedException if the file can be opened, but two attempts to read it fail
-     */
     ByteBuffer content() throws IOException {
-      for (boolean isRetry = false; ; isRetry = true) {
-        try {
-          return ByteBuffer.wrap(Files.readAllBytes(file));
-        } catch (FileSystemException cannotOpen) {
-          throw cannotOpen;
-        } catch (IOException badSector) {
-          if (isRetry) {
-            throw new DamagedException(file + " cannot be read (" + badSector.getMessage() + ")");
-          }
-        }
-      }
+      return ByteBuffer.wrap(readAll(file));
     }
 
     /**
@@ -258,6 +247,25 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     void truncate(long length) throws IOException {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.truncate(length);
+      }
+    }
+  }
+
+  /**
+   * Reads one of a group's files.
+   *
+   * @throws DamagedException if the file can be opened, but two attempts to read it fail
+   */
+  public static byte[] readAll(Path file) throws IOException {
+    for (boolean isRetry = false; ; isRetry = true) {
+      try {
+        return Files.readAllBytes(file);
+      } catch (FileSystemException cannotOpen) {
+        throw cannotOpen;
+      } catch (IOException badSector) {
+        if (isRetry) {
+          throw new DamagedException(file + " cannot be read (" + badSector.getMessage() + ")");
+        }
       }
     }
   }
@@ -329,7 +337,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       }
     }
     long last = Math.max(next - 1, durable);
-    if (last < LogProgress.syncedIndex(group)) {
+    if (last < syncedIndex(group)) {
       throw new DamagedException(group, last + 1);
     }
     return last;
@@ -347,6 +355,9 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       if (!isInterruptedWrite(bytes)) {
         throw new DamagedException(group, last + 1);
       }
+    }
+    if (FileStatus.exists(suspectMarker(group))) { // an earlier start has cut off such a tail
+      throw new DamagedException(group, lastIndex(group) + 1);
     }
   }
 
@@ -403,7 +414,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     Path copy = current(group).resolve(SEGMENT_COPY);
     for (Segment open : segments(group).stream().filter(Segment::isOpen).toList()) {
       ByteBuffer bytes = open.content();
-      var unused = open.skipTo(syncedIndex, bytes);
+      var unused = open.skipTo(Math.max(syncedIndex, syncedIndex(group)), bytes);
       try (FileChannel file =
           FileChannel.open(
               copy,
@@ -423,6 +434,16 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
 
   private static Path current(Path group) {
     return group.resolve(RaftStorageDirectory.CURRENT_DIR_NAME);
+  }
+
+  private static byte[] progressContent(Path group) throws IOException {
+    Path file = LogProgress.path(group);
+    return FileStatus.exists(file) ? readAll(file) : new byte[0];
+  }
+
+  /** The index up to which a replica is known to have fsynced its log; −1 if that is unknown. */
+  static long syncedIndex(Path group) throws IOException {
+    return LogProgress.syncedIndex(progressContent(group));
   }
 
   private static Path suspectMarker(Path group) {
@@ -625,9 +646,13 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
 
   private static Optional<String> intactVote(Path current, String name) throws IOException {
     Path vote = current.resolve(name);
-    return Optional.of(
-            FileStatus.exists(vote) ? Files.readString(vote, StandardCharsets.ISO_8859_1) : "")
-        .filter(lines -> TERM.matcher(lines).find() && VOTED_FOR.matcher(lines).find());
+    try {
+      return Optional.of(
+              FileStatus.exists(vote) ? new String(readAll(vote), StandardCharsets.ISO_8859_1) : "")
+          .filter(lines -> TERM.matcher(lines).find() && VOTED_FOR.matcher(lines).find());
+    } catch (DamagedException unreadable) {
+      return Optional.empty();
+    }
   }
 
   /**

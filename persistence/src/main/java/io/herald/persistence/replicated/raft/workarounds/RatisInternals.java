@@ -91,22 +91,13 @@ public final class RatisInternals {
   }
 
   /**
-   * Whether a replica has failed to store its current term. Ratis reports this to no one, and a
-   * candidate then never asks for votes again. It changes and stores the term under the replica's
-   * lock.
+   * Stops the eviction thread of a log that Ratis has failed to open. Ratis keeps no reference to
+   * that log, but the thread would keep its write buffer of 8 MiB in memory.
    */
-  public static boolean hasUnsavedTerm(Division own) throws IOException {
-    if (isTermSaved(own)) {
-      return false;
-    }
-    synchronized (own) {
-      return !isTermSaved(own);
-    }
-  }
-
-  private static boolean isTermSaved(Division own) throws IOException {
-    return own.getInfo().getCurrentTerm()
-        <= own.getRaftStorage().getMetadataFile().getMetadata().getTerm();
+  public static void stopOrphanedEviction(Division own) {
+    Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().startsWith(own.getMemberId() + "-cacheEviction"))
+        .forEach(Thread::interrupt);
   }
 
   /** Asks a follower to start an election if its log reaches {@code last}. */

@@ -158,18 +158,18 @@ class RaftFilesTest {
   void theProgressIsNeverAheadOfTheLog() throws Exception {
     flush(7);
     var fsync = files.flush(9);
-    assertThat(LogProgress.syncedIndex(group)).as("during the fsync").isEqualTo(7);
+    assertThat(RaftFiles.syncedIndex(group)).as("during the fsync").isEqualTo(7);
     assertThat(timer.longestWaitNanos()).isPositive();
 
     var truncation = files.truncate(6);
-    assertThat(LogProgress.syncedIndex(group)).isEqualTo(5);
+    assertThat(RaftFiles.syncedIndex(group)).isEqualTo(5);
     fsync.get();
-    assertThat(LogProgress.syncedIndex(group)).as("before the truncation").isEqualTo(5);
+    assertThat(RaftFiles.syncedIndex(group)).as("before the truncation").isEqualTo(5);
     assertThat(timer.longestWaitNanos()).isZero();
 
     truncation.get();
     flush(6);
-    assertThat(LogProgress.syncedIndex(group)).isEqualTo(6);
+    assertThat(RaftFiles.syncedIndex(group)).isEqualTo(6);
   }
 
   @Test
@@ -182,7 +182,7 @@ class RaftFilesTest {
     files.makeDurable();
     files.progress().onApplying(2, 5); // replayed
     assertThat(files.progress().applied()).isEqualTo(TermIndex.valueOf(2, 6));
-    assertThat(LogProgress.syncedIndex(group)).isEqualTo(7);
+    assertThat(RaftFiles.syncedIndex(group)).isEqualTo(7);
   }
 
   @Test
