@@ -28,10 +28,16 @@
 //   on                       Restores power.
 //   eiofsync N [PART]        The next N fsyncs of files or directories whose path contains PART
 //   eiowrite N [PART]        fail, or the next N writes.
+//   error eio|enospc         The error with which they fail.
 //   failed lost|evicted|torn Effect of a failed fsync. lost: nothing is on the disk, reads return
 //                            what was written. evicted: reads return what is on the disk, as with
 //                            btrfs, or once Linux needs the memory. torn: some sectors are there.
 //   fsyncms N, writems N     Each fsync or write takes N ms longer.
+//   hang [WORDS]             Changes whose "OPERATION PATH" contains all WORDS wait until `resume`
+//                            or a power cut. Reads continue, as if from the page cache. A process
+//                            with a waiting operation cannot exit, even after SIGKILL.
+//   stutter N PERIOD [WORDS] The same, but only during the first N ms of every PERIOD ms.
+//   resume                   Ends `hang` and `stutter`.
 //   size N                   The disk has N bytes.
 //   room N                   Only N bytes are left, because something else uses the rest.
 //   readonly 1|0             Every change fails with EROFS.
@@ -47,8 +53,10 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -154,6 +162,22 @@ struct Trap {
   }
 };
 
+// Blocks the operations whose description contains all words, for a part of every period.
+struct Stall {
+  using Clock = std::chrono::steady_clock;
+
+  long millis = 0;
+  long periodMillis = 1;
+  std::vector<string> words;
+  Clock::time_point begin = Clock::now();
+
+  bool blocks(const string& what) const {
+    auto isInWhat = [&](const string& word) { return what.find(word) != string::npos; };
+    return (Clock::now() - begin) / std::chrono::milliseconds(1) % periodMillis < millis &&
+           std::all_of(words.begin(), words.end(), isInWhat);
+  }
+};
+
 class Random {
  public:
   explicit Random(unsigned long seed) : engine(seed) {}
@@ -181,6 +205,8 @@ static string lastCut = "none";
 static std::map<string, long> counts;
 
 static Trap cutting, failingFsyncs, failingWrites;
+static int failureError = EIO;
+static Stall stall;
 static string cutMode;
 static unsigned long cutSeed;
 static string failedFsyncLeaves = "lost";
@@ -420,12 +446,29 @@ static bool obeyCut(const string& command, std::istringstream& words) {
   return true;
 }
 
+static bool obeyStall(const string& command, std::istringstream& words) {
+  Stall next;
+  if (command == "hang") next.millis = next.periodMillis;
+  if (command == "stutter") words >> next.millis >> next.periodMillis;
+  if (!words || next.periodMillis <= 0) return false;
+  next.words.assign(std::istream_iterator<string>(words), {});
+  stall = next;
+  return true;
+}
+
 // Returns false for an unknown command.
 static bool obey(const string& line) {
   std::istringstream words(line);
   string command;
   if (!(words >> command)) return true;
   if (isOneOf(command, {"cut", "cutat"})) return obeyCut(command, words);
+  if (isOneOf(command, {"hang", "stutter", "resume"})) return obeyStall(command, words);
+  if (command == "error") {
+    string name;
+    words >> name;
+    failureError = name == "enospc" ? ENOSPC : EIO;
+    return isOneOf(name, {"eio", "enospc"});
+  }
   if (command == "on") {
     isOn = true;
     return true;
@@ -483,6 +526,8 @@ class Operation {
     if (!needsPower()) return;
     string path = nodeOf(number)->path() + (name ? string("/") + name : "");
     counts[what]++;
+    waitWhileStalled(what + " " + path);
+    if (!isPossible) return;
     if (isReadOnly) {
       reject(EROFS);
     } else if (cutting.hits(what + " " + path) && cutting.left == 0) {
@@ -507,11 +552,29 @@ class Operation {
     end(error);
   }
 
+  // Fails as `eiofsync` or `eiowrite` has ordered.
+  void fail() {
+    counts["failed"]++;
+    end(failureError);
+  }
+
   void end(int error = 0) { fuse_reply_err(request, error); }
 
  private:
   fuse_req_t request;
-  std::lock_guard<std::mutex> lock{guard};
+  std::unique_lock<std::mutex> lock{guard};
+
+  // Unlocks the file system meanwhile. The operation fails if the power is cut before it continues.
+  void waitWhileStalled(const string& what) {
+    long lifeBefore = life;
+    if (stall.blocks(what)) counts["stalled"]++;
+    while (life == lifeBefore && stall.blocks(what)) {
+      lock.unlock();
+      usleep(10'000);
+      lock.lock();
+    }
+    if (life != lifeBefore) reject(EIO);
+  }
 };
 
 static struct stat attributesOf(const Node& node) {
@@ -724,7 +787,7 @@ static void onWrite(fuse_req_t request, fuse_ino_t number, const char* bytes, si
   Operation operation(request, "write", number);
   if (!operation.needs(handleOf(info))) return;
   Node& file = *nodeOf(number);
-  if (failingWrites.hits(file.path())) return operation.end(EIO);
+  if (failingWrites.hits(file.path())) return operation.fail();
   off_t end = file.cached.size() + room();
   if (at >= end) return operation.end(ENOSPC);
   size = std::min<off_t>(size, end - at);
@@ -748,7 +811,7 @@ static void onFsync(fuse_req_t request, fuse_ino_t number, int, fuse_file_info* 
   if (failingFsyncs.hits(file.path())) loseEdits(file);
   if (handle.failuresSeen != file.failures) {
     handle.failuresSeen = file.failures;
-    return operation.end(EIO);
+    return operation.fail();
   }
   storeFile(file, upTo);
   operation.end();
@@ -760,7 +823,7 @@ static void onFsyncdir(fuse_req_t request, fuse_ino_t number, int, fuse_file_inf
   Operation operation(request, "fsyncdir", number);
   Handle& handle = handleOf(info);
   if (!operation.needs(handle)) return;
-  if (failingFsyncs.hits(handle.node->path())) return operation.end(EIO);
+  if (failingFsyncs.hits(handle.node->path())) return operation.fail();
   storeNames(*handle.node, upTo);
   operation.end();
 }

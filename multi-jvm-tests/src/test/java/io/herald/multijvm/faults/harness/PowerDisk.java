@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An in-memory disk that fails or loses power on command; see {@code powerdisk.cc}, which is
+ * An in-memory disk that hangs, fails or loses power on command; see {@code powerdisk.cc}, which is
  * compiled on first use.
  */
 public final class PowerDisk implements AutoCloseable {
@@ -79,7 +79,8 @@ public final class PowerDisk implements AutoCloseable {
 
   /** Restores power and clears all faults. */
   public void heal() throws IOException {
-    List<String> commands = new ArrayList<>(List.of("on", "readonly 0", "failed lost"));
+    List<String> commands =
+        new ArrayList<>(List.of("on", "resume", "readonly 0", "failed lost", "error eio"));
     for (String fault : List.of("eiofsync", "eiowrite", "fsyncms", "writems")) {
       commands.add(fault + " 0");
     }
@@ -90,6 +91,24 @@ public final class PowerDisk implements AutoCloseable {
   /** Whether it has power. */
   public boolean isOn() throws IOException {
     return report().startsWith("power on");
+  }
+
+  /** How many operations have had to wait because of {@code hang} or {@code stutter}. */
+  public long stalledCount() throws IOException {
+    return count("stalled ");
+  }
+
+  /** How many operations have failed because of {@code eiofsync} or {@code eiowrite}. */
+  public long failedCount() throws IOException {
+    return count("failed ");
+  }
+
+  private long count(String prefix) throws IOException {
+    return report()
+        .lines()
+        .filter(line -> line.startsWith(prefix))
+        .mapToLong(line -> Long.parseLong(line.substring(prefix.length())))
+        .sum();
   }
 
   /** A report of what has happened to the disk so far. */

@@ -8,12 +8,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -135,6 +138,54 @@ class PowerDiskTest {
     assertThat(disk.isOn()).isTrue();
     assertThatThrownBy(() -> Files.move(other, file)).hasMessageContaining("Input/output error");
     assertThat(disk.isOn()).isFalse();
+  }
+
+  @Test
+  void onlyTheChosenChangesHangUntilTheDiskIsHealed() throws Exception {
+    Files.createFile(file);
+    disk.order("hang write file");
+    Future<Path> writing = stalledWrite();
+    Files.writeString(disk.path().resolve("other"), "passes");
+    assertThat(writing).isNotDone();
+    disk.heal();
+    Await.until("the write has ended", writing::isDone);
+    assertThat(writing.get()).hasContent("late");
+  }
+
+  @Test
+  void aPowerCutFailsAHangingChange() throws Exception {
+    disk.order("hang create");
+    Future<Path> writing = stalledWrite();
+    cut();
+    Await.until("the write has ended", writing::isDone);
+    assertThatThrownBy(writing::get).hasMessageContaining("Input/output error");
+    assertThat(file).doesNotExist();
+  }
+
+  @Test
+  void aStutteringDiskContinuesByItself() throws Exception {
+    disk.order("stutter 50 100 write");
+    Await.until(
+        "a write has waited",
+        () -> {
+          Files.writeString(file, "again");
+          return disk.stalledCount() > 0;
+        });
+  }
+
+  private Future<Path> stalledWrite() throws IOException {
+    FutureTask<Path> writing = new FutureTask<>(() -> Files.writeString(file, "late"));
+    new Thread(writing, "stalled write").start();
+    Await.until("a change waits", () -> disk.stalledCount() > 0);
+    return writing;
+  }
+
+  @Test
+  void aWriteCanFailOnceWithTheChosenError() throws IOException {
+    disk.order("error enospc", "eiowrite 1");
+    assertThatThrownBy(() -> Files.writeString(file, "a")).hasMessageContaining("No space left");
+    Files.writeString(file, "b");
+    assertThat(disk.failedCount()).isEqualTo(1);
   }
 
   @Test
