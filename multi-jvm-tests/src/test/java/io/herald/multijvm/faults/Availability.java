@@ -38,6 +38,9 @@ record Availability(Stage stage) {
   /** How soon a node must serve again after the network has healed. */
   private static final Duration HEALING_LIMIT = Duration.ofSeconds(Volume.of(60, 10));
 
+  /** After repeated faults, balancing waits for up to 8 minutes. */
+  private static final Duration BALANCE_LIMIT = Duration.ofMinutes(10);
+
   private static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(2);
 
   /** Per group: the balancer's last move, a failover, and a transfer to a better member. */
@@ -114,13 +117,34 @@ record Availability(Stage stage) {
     return LoggedDisruptions.elections(stage.cluster());
   }
 
+  /** The same, after waiting until the balancer has given each node a group with messages. */
+  Map<String, Long> electionsOnceBalanced() throws Exception {
+    List<ClusterNode> nodes = stage.cluster().nodes();
+    Await.until(
+        "each node leads a data group",
+        BALANCE_LIMIT,
+        () -> nodes.get(0).admin().leaders().stream().skip(1).toList(),
+        leaders -> leaders.containsAll(ClusterNode.clusterAddresses(nodes)));
+    stage.go(3000, 3000); // the nodes log an election with a delay
+    return elections();
+  }
+
   /** One fault must not cause repeated elections. A slow machine may, so only campaigns check. */
   void expectFewElections(Map<String, Long> before, String fault) {
+    expectElections(before, ELECTIONS_MAX, fault);
+  }
+
+  /** No group may have changed its leader, not even by a transfer. Only campaigns check. */
+  void expectNoElection(Map<String, Long> before, String fault) {
+    expectElections(before, 0, fault);
+  }
+
+  private void expectElections(Map<String, Long> before, int max, String fault) {
     Map<String, Long> added = new TreeMap<>(elections());
     added.replaceAll((group, count) -> count - before.getOrDefault(group, 0L));
     String text = "elections during " + fault + ": " + added;
     System.out.println(text);
-    if (Volume.isLong() && added.values().stream().anyMatch(count -> count > ELECTIONS_MAX)) {
+    if (Volume.isLong() && added.values().stream().anyMatch(count -> count > max)) {
       stage.history().found(I9_RECOVERED, "too many " + text);
     }
   }
@@ -142,6 +166,47 @@ record Availability(Stage stage) {
                   .findAny());
     }
     expect("no group tolerates a failure", FAILOVER_LIMIT, checks);
+  }
+
+  /** These nodes must lead all Raft groups. */
+  void expectLeaders(List<ClusterNode> nodes, String when) throws Exception {
+    Check check =
+        () -> {
+          List<String> leaders = nodes.get(0).admin().leaders();
+          return !leaders.isEmpty() && ClusterNode.clusterAddresses(nodes).containsAll(leaders)
+              ? Optional.empty()
+              : Optional.of("the leaders are " + leaders);
+        };
+    expect(nodes + " lead all groups " + when, FAILOVER_LIMIT, List.of(check));
+  }
+
+  /** The node must report that it is not ready, with a reason that contains this text. */
+  void expectNotReady(ClusterNode node, String reason) throws Exception {
+    expect(
+        node + " reports \"" + reason + "\"",
+        FAILOVER_LIMIT,
+        List.of(() -> missingReason(node, reason)));
+  }
+
+  /** Both the readiness check and the metric of the node must report its slow disk. */
+  void expectSlowDisk(ClusterNode node) throws Exception {
+    Check metric =
+        () ->
+            Optional.of(node.metric("herald_disk_slow"))
+                .filter(values -> !values.equals(List.of(1.0)))
+                .map(values -> "herald_disk_slow is " + values);
+    expect(
+        node + " reports its slow disk",
+        FAILOVER_LIMIT,
+        List.of(metric, () -> missingReason(node, "disk")));
+  }
+
+  private static Optional<String> missingReason(ClusterNode node, String reason)
+      throws IOException, InterruptedException {
+    HttpProbe.Response answer = node.http().get("/ready");
+    return answer.status() == 503 && answer.text().contains(reason)
+        ? Optional.empty()
+        : Optional.of("/ready: " + answer.status() + " " + answer.text());
   }
 
   /** No running node may acknowledge a publish that is sent from now on. */

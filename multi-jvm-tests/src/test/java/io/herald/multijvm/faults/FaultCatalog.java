@@ -46,7 +46,11 @@ final class FaultCatalog {
           replicaDisks(
               "disks",
               ReplicaDiskFaults::slowDown,
+              ReplicaDiskFaults::hangFollower, // the previous fault has left a node without groups
+              ReplicaDiskFaults::hangLeader,
+              ReplicaDiskFaults::failFollower,
               ReplicaDiskFaults::failFsyncs,
+              RaftLogFaults::damageAfterPowerCut,
               ReplicaDiskFaults::cutAll),
           round(
               "nodes and network",
@@ -89,6 +93,7 @@ final class FaultCatalog {
               NodeFaults::killOneByOne,
               NodeFaults::pauseUntilReplaced,
               ClientFaults::loseConsumers),
+          replicaDisks("equally slow disks", ReplicaDiskFaults::slowDownAll),
           processes(THREE_REPLICATED_PARTED, NetworkFaults::loseOneWay, NetworkFaults::reset),
           round(
               "firewalls",
@@ -102,7 +107,10 @@ final class FaultCatalog {
               NetworkFaults::delayAll),
           replicaDisks(
               "random disk faults",
+              ReplicaDiskFaults::stutter,
+              ReplicaDiskFaults::failLeader,
               ReplicaDiskFaults::failSomeFsyncs,
+              RaftLogFaults::damageAfterKill,
               ReplicaDiskFaults::cutAllAtAnyChange),
           processes(
               THREE_SHARDED_PARTED,

@@ -225,9 +225,12 @@ final class NodeFaults {
     node.clock().set(Duration.ofSeconds(seconds));
   }
 
-  /** Other processes take almost all CPU time. The nodes may be slow, but must keep serving. */
+  /**
+   * Other processes take almost all CPU time. The nodes may be slow, but must keep serving, and
+   * every group must keep its leader.
+   */
   static void starve(Stage stage) throws Exception {
-    Map<String, Long> before = new Availability(stage).elections();
+    Map<String, Long> before = new Availability(stage).electionsOnceBalanced();
     stage.during(
         "CPU starvation",
         () -> {
@@ -238,7 +241,7 @@ final class NodeFaults {
               new Availability(stage).expectThrough(stage.cluster().nodes(), "while starved");
             }
           }
-          new Availability(stage).expectFewElections(before, "CPU starvation");
+          new Availability(stage).expectNoElection(before, "CPU starvation");
           stage.cluster().awaitUp();
         });
   }

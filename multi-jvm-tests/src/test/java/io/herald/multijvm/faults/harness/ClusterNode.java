@@ -135,6 +135,17 @@ public final class ClusterNode implements AutoCloseable {
     }
   }
 
+  /** The values of all series of a metric. */
+  public List<Double> metric(String name) throws IOException, InterruptedException {
+    return http()
+        .get("/metrics")
+        .text()
+        .lines()
+        .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
+        .map(line -> Double.valueOf(line.substring(line.lastIndexOf(' ') + 1)))
+        .toList();
+  }
+
   /** The number of members that it sees as up and reachable, including itself. */
   public int membersUp() throws InterruptedException {
     try {
@@ -304,6 +315,9 @@ public final class ClusterNode implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
+    if (disk.isPresent()) {
+      disk.get().order("resume"); // a process cannot exit while one of its operations hangs
+    }
     if (process != null) {
       process.close();
     }

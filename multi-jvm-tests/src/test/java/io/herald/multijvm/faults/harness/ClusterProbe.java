@@ -25,6 +25,11 @@ public record ClusterProbe(HttpProbe http, HttpProbe lookup) {
     return groups;
   }
 
+  /** The cluster address of each group's leader; an empty string for a group without one. */
+  public List<String> leaders() throws IOException, InterruptedException {
+    return groups().stream().map(group -> group.path("leader").asText()).toList();
+  }
+
   /** The cluster addresses of a group's replicas. */
   public static List<String> replicas(JsonNode group) {
     return group.path("replicas").findValuesAsText("address");

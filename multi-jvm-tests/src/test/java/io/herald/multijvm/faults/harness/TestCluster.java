@@ -28,6 +28,7 @@ import java.util.regex.Pattern;
 /** A set of nodes, each of which keeps its name, addresses and data across restarts. */
 public final class TestCluster implements AutoCloseable {
   private static final Duration UP_LIMIT = Duration.ofMinutes(10);
+  private static final Duration COMPARISON_LIMIT = Duration.ofMinutes(2);
   private static final int HEAP_MEBIBYTES = 256;
 
   /** Raises the node timeouts that a busy machine could hit; the harness enforces separate ones. */
@@ -249,8 +250,13 @@ public final class TestCluster implements AutoCloseable {
    * waits for the others before it forms a cluster.
    */
   public void startMissing() throws Exception {
+    startMissing(nodes);
+  }
+
+  /** The same for some of the nodes. Returns when they are ready. */
+  public void startMissing(List<ClusterNode> some) throws Exception {
     List<Callable<Void>> starts = new ArrayList<>();
-    for (ClusterNode node : nodes) {
+    for (ClusterNode node : some) {
       if (!node.isRunning()) {
         starts.add(
             () -> {
@@ -303,16 +309,32 @@ public final class TestCluster implements AutoCloseable {
   private Set<String> compareCopies() throws Exception {
     Set<String> differences = new LinkedHashSet<>();
     for (ClusterNode node : shape.isReplicated() ? nodes : List.<ClusterNode>of()) {
-      node.http().get("/verify/replicas?start=true");
-      Await.until(
-          node::logTail,
-          UP_LIMIT,
-          () -> node.http().get("/verify/replicas").json().path("complete").asBoolean());
-      for (JsonNode each : node.http().get("/verify/replicas").json().path("differences")) {
+      JsonNode report =
+          Await.until(
+              node + " has compared its replicas with those of all other nodes",
+              COMPARISON_LIMIT,
+              () -> compareCopies(node),
+              this::coversAllNodes);
+      for (JsonNode each : report.path("differences")) {
         differences.add(each.toString());
       }
     }
     return differences;
+  }
+
+  private static JsonNode compareCopies(ClusterNode node) throws Exception {
+    node.http().get("/verify/replicas?start=true");
+    Await.until(
+        node::logTail,
+        UP_LIMIT,
+        () -> node.http().get("/verify/replicas").json().path("complete").asBoolean());
+    return node.http().get("/verify/replicas").json();
+  }
+
+  /** A comparison finds no differences on a node that it cannot reach. */
+  private boolean coversAllNodes(JsonNode report) {
+    String unreachable = report.required("unreachable").toString();
+    return nodes.stream().noneMatch(node -> unreachable.contains(node.clusterAddress()));
   }
 
   /** Restarts exited nodes, as a supervisor would, until all nodes are up and have joined. */
