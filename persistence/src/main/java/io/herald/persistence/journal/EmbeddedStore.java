@@ -703,7 +703,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   static final class LogSlot {
     private final CompletableFuture<EventLog> opening;
     private final Executor executor;
-    private CompletableFuture<Done> lastWrite =
+    private volatile CompletableFuture<Done> lastWrite =
         CompletableFuture.completedFuture(Done.getInstance());
     private boolean isQueueing;
     private boolean isUsed; // whether the log has been changed since it was opened
@@ -755,8 +755,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         return null;
       }
       if (isIdle()) {
-        lastWrite = submit(stage, opening.join(), batch);
-        return lastWrite;
+        var commit = new CommitStage.Commit(opening.join(), batch);
+        lastWrite = commit.confirmed();
+        stage.submit(commit);
+        return commit.confirmed();
       }
       CompletableFuture<Done> mine =
           afterWrites().thenComposeAsync(log -> submit(stage, log, batch), executor);
@@ -789,8 +791,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       return opening.isDone() && !opening.isCompletedExceptionally();
     }
 
-    /** Returns the log once it is open and all writes submitted so far have completed. */
-    synchronized CompletableFuture<EventLog> afterWrites() {
+    /**
+     * Returns the log once it is open and all writes submitted so far have completed. Event loops
+     * call this, so it must not take the lock, which a write holds while the disk is stalled.
+     */
+    CompletableFuture<EventLog> afterWrites() {
       return lastWrite
           .handle((done, error) -> Done.getInstance())
           .thenCombine(opening, (done, log) -> log);

@@ -109,7 +109,7 @@ final class RaftLeadership implements Leadership {
     /** This node has begun to shut down. */
     void onLeaving();
 
-    /** This node has given up a group because of its links. */
+    /** This node has transferred a group because of its links. */
     void onOutranked();
   }
 

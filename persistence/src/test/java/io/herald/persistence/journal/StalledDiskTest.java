@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -44,6 +45,29 @@ final class StalledDiskTest {
       assertThat(second).succeedsWithin(LIMIT);
       assertThat(third).succeedsWithin(LIMIT);
       assertThat(store.highest("cursor")).isEqualTo(3);
+    }
+  }
+
+  /** With the replicated store, a Raft thread writes while event loops start reads. */
+  @Test
+  void startingAReadDoesNotBlockBehindAStalledWrite() {
+    try (RawStore store = new RawStore(RawStore.settings(directory, Durability.PROCESS), disk)) {
+      CompletableFuture<Long> highest;
+      try {
+        writeCursor(store, 1).join();
+        disk.stall();
+        new Thread(() -> writeCursor(store, 2).join()).start();
+        Await.until(
+            "the write is stalled",
+            () -> store.store().diskTimer().longestWaitNanos() > 1_000_000_000);
+        highest =
+            CompletableFuture.supplyAsync(() -> store.store().highestSequenceNr("cursor"))
+                .orTimeout(30, TimeUnit.SECONDS)
+                .join();
+      } finally {
+        disk.resume();
+      }
+      assertThat(highest).succeedsWithin(LIMIT).isEqualTo(2L);
     }
   }
 

@@ -32,7 +32,7 @@ public record NodeHealth(
     DISK_FULL,
     /** Its disk is much slower than those of its neighbors. */
     DISK_SLOW,
-    /** Its replica of the group in question is damaged or incomplete. Never applies to a node. */
+    /** One replica is damaged or incomplete. This applies only within its group. */
     DAMAGED,
     STOPPING,
     /** One disk operation has been waiting for seconds. */
