@@ -104,6 +104,7 @@ cases:
       x process_start_time_seconds: {1: 960}
 
   - failures:
+      - "Replicated store: Failed writes on one node"
       - "Replicated store: Slow disk on one node"
     series:
       a herald_disk_slow: {before: 0, 0: 1}
