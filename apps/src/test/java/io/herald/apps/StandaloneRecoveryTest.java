@@ -52,6 +52,7 @@ class StandaloneRecoveryTest {
     node.stop();
     removeGroup();
 
+    Path peers = Files.writeString(data.resolve("cluster-members"), "10.0.0.2:4550\n");
     Path obstacle = Files.createDirectories(data.resolve("restored/obstacle"));
     recover(1); // fails after it has rebuilt the topic
     PrivateDirectory.delete(obstacle.getParent());
@@ -59,6 +60,7 @@ class StandaloneRecoveryTest {
         .contains("no replica of Raft group " + ABSENT)
         .doesNotContain("complete");
     assertThat(data.resolve("raft")).doesNotExist();
+    assertThat(peers).as("the node must not rejoin its cluster").doesNotExist();
     assertThat(data.resolve("restored")).isRegularFile();
 
     node.startAgain();

@@ -16,6 +16,9 @@ public record NodeSettings(
   /** The file in the data directory that records the node's last cluster address. */
   public static final String ADDRESS_FILE = "cluster-address";
 
+  /** The file in the data directory that lists the other nodes of the cluster. */
+  public static final String MEMBERS_FILE = "cluster-members";
+
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
 
   static final Setting<String> NODE_NAME =

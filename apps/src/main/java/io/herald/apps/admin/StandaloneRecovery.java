@@ -8,6 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.shard.RecoveredStore;
 import io.herald.common.file.FileStatus;
 import io.herald.config.DataSettings;
+import io.herald.config.NodeSettings;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
@@ -67,6 +68,8 @@ public final class StandaloneRecovery {
       }
       try (var embedded = new OpenStore(new EmbeddedStoreSetup(directory))) {
         rebuildTopics(embedded);
+        // Otherwise, a command sent to the converted node would also change its former cluster.
+        Files.deleteIfExists(dataPath.resolve(NodeSettings.MEMBERS_FILE));
         Detachment.complete(embedded.store(), copies, acceptsDamage);
       }
       printSummary(outcome, copies);

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  */
 final class KnownMembers {
   private static final Logger LOG = LoggerFactory.getLogger(KnownMembers.class);
-  private static final String FILE = "cluster-members";
+  private static final String FILE = NodeSettings.MEMBERS_FILE;
 
   private KnownMembers() {}
 
