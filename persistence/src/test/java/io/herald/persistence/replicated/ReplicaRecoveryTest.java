@@ -12,6 +12,7 @@ import io.herald.persistence.replicated.raft.AppliedState;
 import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -56,6 +57,14 @@ class ReplicaRecoveryTest extends ThreeMachines {
    */
   private void crash(int machine) throws Exception {
     copy("node" + machine, "crashed");
+    // The copy is not atomic, so these files could be ahead of their logs, which no crash can
+    // cause.
+    for (Path progress :
+        LiveFiles.below(directory.resolve("crashed"))
+            .filter(file -> file.endsWith("progress"))
+            .toList()) {
+      Files.delete(progress);
+    }
     stop(machine);
     delete("node" + machine);
     Files.move(directory.resolve("crashed"), directory.resolve("node" + machine));
