@@ -96,9 +96,13 @@ final class EmbeddedNodeStore implements NodeStore {
         () -> Math.max(restoredMillis, replicas.map(Replicas::restoredMillis).orElse(0L)),
         () -> {
           StoreHealth health = store.health();
-          return health.isHealthy()
-              ? replicas.flatMap(Replicas::unavailableReason)
-              : replicas.flatMap(Replicas::stopReason).or(() -> Optional.of(health.reason()));
+          return replicas
+              .flatMap(Replicas::healthProblem)
+              .or(
+                  () ->
+                      health.isHealthy()
+                          ? replicas.flatMap(Replicas::unavailableReason)
+                          : Optional.of(health.reason()));
         },
         archive);
   }

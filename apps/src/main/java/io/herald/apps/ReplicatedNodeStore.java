@@ -207,7 +207,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public Optional<String> laggingBecause() {
-    return replicas.unreadyReason().or(replicas::cutOffReason);
+    return replicas.lagReason().or(replicas::cutOffReason);
   }
 
   @Override

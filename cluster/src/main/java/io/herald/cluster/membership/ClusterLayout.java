@@ -8,7 +8,8 @@ import java.util.Optional;
  * addresses. Both lists are empty until that node knows its cluster.
  *
  * @param groups in the order of their numbers, which are also shard numbers
- * @param warnings sentences for the operator about repairs or removals that cannot proceed
+ * @param warnings sentences for the operator about sick disks, and about repairs or removals that
+ *     cannot proceed
  */
 public record ClusterLayout(List<Node> nodes, List<Group> groups, List<String> warnings) {
   public static final ClusterLayout NONE = new ClusterLayout(List.of(), List.of(), List.of());

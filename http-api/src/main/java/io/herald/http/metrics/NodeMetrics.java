@@ -111,7 +111,7 @@ public final class NodeMetrics {
       all.add(version());
       gauge(
           "herald_healthy",
-          "1 unless the last write to the store failed.",
+          "1 unless the store has a problem, such as a failed write or a stalled disk.",
           broker.unhealthyReason().isEmpty() ? 1 : 0);
       counter(
           "herald_store_errors",

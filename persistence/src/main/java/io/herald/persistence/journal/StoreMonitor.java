@@ -128,7 +128,7 @@ final class StoreMonitor implements AutoCloseable {
     }
     if (oldest != null && stallLog.allows(now)) {
       log.warn(
-          "{}; publishes are not acknowledged until it recovers. Check the disk that contains {}",
+          "{}; writes to it wait until it recovers. Check the disk that contains {}",
           describe(oldest, now),
           directory);
     } else if (oldest == null && before != null) {

@@ -128,7 +128,8 @@ final class ReplicaMonitor {
           .ifPresent(isListed -> isListedByLeader = isListed);
       own.ifPresent(part -> lag.onCommitted(part.committed(), part.leads(), now));
       others.forEach(part -> lag.onCommitted(part.committed(), part.leads(), now));
-      lag.onApplied(raft.applied(), now);
+      long nowApplied = group.isSuspended() ? applied : raft.applied();
+      lag.onApplied(nowApplied, now);
       if (group.machine().filter(ReplicaStateMachine::isCopying).isPresent()) {
         lag.onCopying();
       }
@@ -141,7 +142,7 @@ final class ReplicaMonitor {
       }
       boolean isIntact = group.machine().filter(ReplicaStateMachine::isIntact).isPresent();
       boolean isInSync = isVoter && isIntact && lag.isCaughtUp() && group.hasLeader();
-      if (trackProgress(raft.applied()) || isInSync) {
+      if (trackProgress(nowApplied) || isInSync) {
         progressedAt = now;
       }
       updateProblem(isInSync);

@@ -883,7 +883,8 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
                         leadership.leader(group).map(Leadership.Leader::node),
                         leadership.unavailableReason(group)))
             .toList(),
-        controller.plan(all).warnings());
+        Stream.concat(all.diskProblems().stream(), controller.plan(all).warnings().stream())
+            .toList());
   }
 
   /**
@@ -919,13 +920,14 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return monitor.statuses();
   }
 
-  /** A message if this node's disk is sick, or if it lags too far to keep a quorum; else empty. */
-  public Optional<String> unreadyReason() {
-    NodeHealth now = health();
-    return now.condition().hasSickDisk()
-        ? Optional.of(
-            "this node cannot lead, because " + now.detail() + ". Do not stop another node")
-        : monitor.lagging();
+  /** Why this node has stopped replicating, or what is wrong with its disk; otherwise empty. */
+  public Optional<String> healthProblem() {
+    return stopReason().or(() -> health().diskProblem().map(problem -> "this node " + problem));
+  }
+
+  /** A message if this node lags too far to keep a quorum should another node fail; else empty. */
+  public Optional<String> lagReason() {
+    return stopReason().isPresent() ? Optional.empty() : monitor.lagging();
   }
 
   /** Why missing links to other nodes make this node unready; empty if they do not. */

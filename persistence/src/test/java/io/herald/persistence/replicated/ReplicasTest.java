@@ -467,13 +467,13 @@ class ReplicasTest extends ThreeMachines {
     int leader = home(ID);
     int follower = (leader + 1) % machines.length;
     Replicas replicas = machines[follower].replicas();
-    Await.until("it is in sync", () -> isInSync(follower) && replicas.unreadyReason().isEmpty());
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
 
     awaitEvents(
         machines[follower], "one"); // otherwise the next write would be queued instead of blocking
     machines[follower].disk().stall();
     store(2, "two");
-    Await.until("it lags", LIMIT, replicas::unreadyReason, Optional::isPresent);
+    Await.until("it lags", LIMIT, replicas::lagReason, Optional::isPresent);
     ReplicaSummary stalled =
         Await.until(
             "it is stalled",
@@ -486,7 +486,7 @@ class ReplicasTest extends ThreeMachines {
     assertThat(stalled.elections()).isPositive();
 
     machines[follower].disk().resume();
-    Await.until("it is in sync", () -> isInSync(follower) && replicas.unreadyReason().isEmpty());
+    Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
   }
 
   private boolean isInSync(int machine) {
@@ -523,28 +523,32 @@ class ReplicasTest extends ThreeMachines {
   /** Otherwise it could start from an old snapshot and miss the later events. */
   @Test
   void aLeaderIsElectedOnlyOnceItsDiskHasAllEarlierWrites() {
+    Await.until(() -> "Raft has made it the leader", UNTIL_FIT, this::transferToStalledMachine);
+    assertThat(
+            Await.isMetWithin(
+                Duration.ofMillis(500), () -> machines[1].leaderEpoch(ID).isPresent()))
+        .isFalse();
+
+    machines[1].disk().resume();
+    lead(1);
+  }
+
+  /** Fails if machine 1 notices its stall first, because no group is moved to a slow disk. */
+  private boolean transferToStalledMachine() {
+    machines[1].disk().resume();
+    lead(1); // once it is healthy again
     lead(0);
     machines[1].disk().stall();
     onLeader(ID, leader -> leader.saveSnapshot(ID, 1, "one"));
-    int shard = machines[1].shardOf(ID);
-    Await.until(
-        () -> "Raft has made it the leader",
-        UNTIL_FIT,
+    return Await.isMetWithin(
+        Duration.ofSeconds(3),
         () -> {
-          for (Machine machine : machines) {
-            var unused = machine.leadership().transfer(shard, members.get(1));
-          }
+          var unused = machines[0].leadership().transfer(machines[0].shardOf(ID), members.get(1));
           return machines[1]
               .announcedLeader(ID)
               .map(Leader::node)
               .equals(Optional.of(members.get(1)));
         });
-    assertThat(
-            Await.isMetWithin(
-                Duration.ofMillis(500), () -> machines[1].leaderEpoch(ID).isPresent()))
-        .isFalse();
-    machines[1].disk().resume();
-    lead(1);
   }
 
   @Test

@@ -44,14 +44,15 @@ class SickDiskTest extends ThreeMachines {
     return groups(machine).get(GROUP);
   }
 
-  private void flipBitIn(int machine, String event) throws IOException {
+  /** Returns the damaged file. */
+  private Path flipBitIn(int machine, String event) throws IOException {
     for (Path file : LiveFiles.below(files(machine).resolve("current")).toList()) {
       byte[] bytes = Files.readAllBytes(file);
       int position = new String(bytes, ISO_8859_1).indexOf(event);
       if (position > 0) {
         bytes[position] ^= 1;
         Files.write(file, bytes);
-        return;
+        return file;
       }
     }
     throw new AssertionError("the Raft log does not contain " + event);
@@ -93,7 +94,7 @@ class SickDiskTest extends ThreeMachines {
     for (String stale : isPowerCut ? List.of("sm/applied", "sm/progress") : List.of("sm/applied")) {
       Files.write(files(1).resolve(stale), Files.readAllBytes(before.resolve(stale)));
     }
-    flipBitIn(1, "second");
+    var unused = flipBitIn(1, "second");
     start(1);
     stop(1); // the unreadable entry is gone now, but the replica must not forget it
     start(1);
@@ -173,10 +174,14 @@ class SickDiskTest extends ThreeMachines {
     }
     stop(0);
     start(0); // with only the last segments in memory
+    assertThat(machines[0].replicas().whenComplete()).succeedsWithin(LIMIT);
     lead(0);
-    flipBitIn(0, "second");
+    Path damaged = flipBitIn(0, "second");
     start(2);
     awaitEvents(machines[2], all);
+    Await.until(
+        "it is purged, unless an election came first",
+        () -> Files.notExists(damaged) || home(ID) != 0);
   }
 
   /** A directory in place of a temporary file makes each write of that file fail. */
@@ -214,7 +219,18 @@ class SickDiskTest extends ThreeMachines {
         () -> "another machine leads",
         UNTIL_FIT,
         () -> machines[1].leaderEpoch(ID).or(() -> machines[2].leaderEpoch(ID)).isPresent());
-    assertThat(machines[0].replicas().unreadyReason()).get().asString().contains("its disk is");
+    Await.until(
+        "it names its disk",
+        () -> machines[0].replicas().healthProblem().orElse("").contains("its disk is"));
+    Await.until(
+        "the others name it",
+        () ->
+            machines[1]
+                .replicas()
+                .layout()
+                .warnings()
+                .toString()
+                .contains(members.get(0) + " cannot lead"));
     assertThat(machines[0].replicas().isDiskSlow()).isTrue();
 
     machines[0].disk().resume();

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.membership;
 
 import io.herald.config.Endpoint;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -91,6 +92,13 @@ public record NodeHealth(
    */
   public static boolean isMuchLonger(long millis, long otherMillis) {
     return millis > 3 * otherMillis + 50;
+  }
+
+  /** What is wrong with a sick disk, worded to follow the node's name; empty for other disks. */
+  public Optional<String> diskProblem() {
+    return condition.hasSickDisk()
+        ? Optional.of("cannot lead, because " + detail)
+        : Optional.empty();
   }
 
   /** This health with another condition, unless its own condition is worse. */

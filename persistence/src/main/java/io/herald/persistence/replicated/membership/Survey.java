@@ -175,6 +175,22 @@ public final class Survey {
     return statuses.containsKey(node) && !statuses.get(node).isDown();
   }
 
+  /** One sentence for each node that reports a slow, stalled or failing disk. */
+  public List<String> diskProblems() {
+    return statuses.keySet().stream()
+        .sorted(Placement.BY_NAME)
+        .flatMap(
+            node ->
+                statuses
+                    .get(node)
+                    .activity()
+                    .health()
+                    .diskProblem()
+                    .map(problem -> "Node " + node + " " + problem)
+                    .stream())
+        .toList();
+  }
+
   /** The condition of a node that responds. */
   NodeHealth.Condition condition(Endpoint node) {
     return statuses.get(node).activity().health().condition();
