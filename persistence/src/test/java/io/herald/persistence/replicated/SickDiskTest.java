@@ -149,9 +149,8 @@ class SickDiskTest extends ThreeMachines {
     start(1);
     start(2);
     store(2, "other");
-    for (int i = 3; isPurged && i < 10; i++) {
-      store(i, noise(Machine.LOG_BYTES));
-      machines[home(ID)].replicas().makeDurable();
+    if (isPurged) {
+      purgeRaftLogs();
     }
 
     start(0);
@@ -162,6 +161,16 @@ class SickDiskTest extends ThreeMachines {
         .contains("which this node has already applied");
     stop(0);
     assertAlone(0, "first", "second");
+  }
+
+  /** Also changes the leader, because the former one keeps resending its first request. */
+  private void purgeRaftLogs() {
+    for (int i = 3; i < 12; i++) {
+      store(i, noise(Machine.LOG_BYTES));
+      machines[1].replicas().makeDurable();
+      machines[2].replicas().makeDurable();
+    }
+    lead(3 - home(ID));
   }
 
   @Test
