@@ -970,7 +970,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   /** Why this node has stopped replicating until its next restart; empty if it is replicating. */
-  public Optional<String> stopReason() {
+  private Optional<String> stopReason() {
     return Optional.ofNullable(stopReason.get());
   }
 

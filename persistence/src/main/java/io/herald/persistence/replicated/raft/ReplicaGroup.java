@@ -44,15 +44,12 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * One of the Raft groups across which topics and partitions are distributed. Tracks the leader and
  * submits the proposals of its {@link ProposalQueue} to the local Raft server. Thread-safe.
  */
 public final class ReplicaGroup {
-  private static final Logger LOG = LoggerFactory.getLogger(ReplicaGroup.class);
   private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
   private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final int IN_SYNC_CHECKS = 10;
