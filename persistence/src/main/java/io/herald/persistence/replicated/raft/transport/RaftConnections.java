@@ -13,7 +13,9 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
+import java.net.NoRouteToHostException;
 import java.net.Socket;
+import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ServerSocketChannel;
@@ -297,8 +299,13 @@ public final class RaftConnections implements AutoCloseable {
         reach(node, null).close();
       } catch (ConnectException refused) {
         return true;
-      } catch (IOException unreachable) {
-        return false;
+      } catch (IOException failure) {
+        // A port that closes during the TCP handshake resets the connection, and refuses the next.
+        boolean mayBeReset =
+            failure instanceof SocketException && !(failure instanceof NoRouteToHostException);
+        if (!mayBeReset) {
+          return false;
+        }
       }
       LockSupport.parkNanos(PAUSE_NANOS);
     }
