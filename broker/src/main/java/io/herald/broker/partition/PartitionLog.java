@@ -116,6 +116,7 @@ final class PartitionLog {
   final PartitionId id;
   final TopicOrPartition key;
   final LeaderEpoch leaderEpoch;
+  private final long topicCreatedMillis;
   private final long topicRecoveredMillis;
   private final boolean mayHaveStaleTombstone;
   private final boolean isEphemeral;
@@ -196,6 +197,7 @@ final class PartitionLog {
     this.id = id;
     this.key = TopicOrPartition.of(id.topic(), id.index());
     this.leaderEpoch = leaderEpoch;
+    this.topicCreatedMillis = TopicState.createdMillis(id.incarnation(), NodeClock.millis());
     this.topicRecoveredMillis = topic.recoveredMillis();
     this.isEphemeral = id.topic().isEphemeral();
     this.isShared = !isEphemeral && shared.store().store().isShared();
@@ -501,7 +503,7 @@ final class PartitionLog {
    * skip the offsets that the lost messages may have used.
    */
   boolean isRestoring() {
-    return !isEphemeral && restoredMillis() > Math.max(id.incarnation(), restores().lastMillis());
+    return !isEphemeral && restoredMillis() > Math.max(topicCreatedMillis, restores().lastMillis());
   }
 
   private long restoredMillis() {

@@ -156,11 +156,12 @@ final class RecoveredShard {
       List<String> ids, Predicate<TopicName> isInShard, Set<Integer> unavailableBefore) {
     Set<Integer> omitted = new HashSet<>(unavailableShards.get());
     omitted.addAll(unavailableBefore);
+    long now = NodeClock.millis();
     Map<TopicName, List<PartitionId>> partitions =
         ids.stream()
             .filter(PartitionId::isManifest)
             .map(PartitionId::of)
-            .filter(id -> id.incarnation() < recoveredMillis)
+            .filter(id -> TopicState.createdMillis(id.incarnation(), now) < recoveredMillis)
             .collect(Collectors.groupingBy(PartitionId::topic));
     Map<TopicName, TopicSpec> announced = new HashMap<>(shared.listener().announcedTopics());
     announced.keySet().removeIf(isInShard.negate());

@@ -289,7 +289,8 @@ public final class Shards implements Topics.Router, Topic.Host {
   public CompletionStage<TopicState> repair(
       TopicName topic, TopicState stored, LeaderEpoch leaderEpoch) {
     boolean isListed = unloaded.remove(topic);
-    if (!topic.isEphemeral() && stored.predates(leaderEpoch.recoveredMillis())) {
+    if (!topic.isEphemeral()
+        && stored.predates(leaderEpoch.recoveredMillis(), NodeClock.millis())) {
       return reconcile(topic, stored);
     } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
       return DamagedTopic.repair(this, topic, stored);

@@ -188,4 +188,16 @@ class RestoredPartitionTest {
     Await.until("it is deleted", () -> contents().messages() == 0);
     counts();
   }
+
+  @Test
+  void aTopicThatWasCreatedWhileTheClockWasAheadSkipsOffsetsToo() {
+    start("embedded", false);
+    world.publish("one");
+    long next = contents().nextOffset();
+    clock.error(Duration.ofDays(-365));
+    clock.restart(directory.resolve("clock"));
+    restoreAfter(Duration.ofDays(1), false);
+    world.publish("two");
+    assertThat(contents().nextOffset()).isGreaterThan(next + (1L << 32));
+  }
 }

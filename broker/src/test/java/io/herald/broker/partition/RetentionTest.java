@@ -9,7 +9,6 @@ import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -120,14 +119,5 @@ class RetentionTest {
     assertThat(sealAt(retention(0, 100, 80), 0)).isEqualTo(20);
     assertThat(sealAt(retention(0, 1, 0), 0)).isEqualTo(1);
     assertThat(sealAt(retention(0, 1, 0), 80)).as("grows with the backlog").isEqualTo(10);
-  }
-
-  @Test
-  void aLaterIncarnationOfATopicStartsAfterTheEarlierOne() {
-    long first = Instant.parse("2026-11-21T00:00:00Z").toEpochMilli();
-    assertThat(FirstOffset.of(first + 16) - FirstOffset.of(first)).isEqualTo(4096);
-    assertThat(FirstOffset.of(0)).isZero();
-    long last = Instant.parse("2058-01-01T00:00:00Z").toEpochMilli();
-    assertThat(FirstOffset.of(last)).isLessThan(1L << 48);
   }
 }

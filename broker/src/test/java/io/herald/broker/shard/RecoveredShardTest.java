@@ -37,13 +37,22 @@ class RecoveredShardTest {
           .apply(new TopicEvent.ChannelCreated(A));
 
   @Test
+  void aTopicFromTheFutureIsReconciledOnce() {
+    long later = RECOVERED + 86_400_000;
+    TopicState topic = TopicState.NONE.apply(new TopicEvent.TopicCreated(later, TopicSpec.of(1)));
+    assertThat(topic.predates(RECOVERED, later)).isFalse();
+    assertThat(topic.predates(RECOVERED, RECOVERED)).isTrue();
+    assertThat(topic.recoveredAt(RECOVERED, topic.spec()).predates(RECOVERED, RECOVERED)).isFalse();
+  }
+
+  @Test
   void lostChannelsAndPartitionsAreTakenFromAManifest() {
     TopicState merged = merge(STORED, 7, 3, manifest(9));
     assertThat(merged.channels()).containsExactly(A, B);
     assertThat(merged.hasDeleted(B, 9)).isFalse();
     assertThat(merged.partitions()).isEqualTo(4);
-    assertThat(merged.predates(RECOVERED)).isFalse();
-    assertThat(merged.predates(RECOVERED + 1)).isTrue();
+    assertThat(merged.predates(RECOVERED, RECOVERED)).isFalse();
+    assertThat(merged.predates(RECOVERED + 1, RECOVERED)).isTrue();
     assertThat(merge(STORED, 7, MessageId.OVERFLOW_PARTITION, manifest(9)).spec().indexes())
         .containsExactly(0, 1, MessageId.OVERFLOW_PARTITION);
   }

@@ -1,5 +1,6 @@
 package io.herald.persistence.topic;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ChannelSettings;
 import io.herald.config.OrderBy;
 import io.herald.config.TopicSettings;
@@ -89,10 +90,18 @@ public record TopicState(
   }
 
   /**
+   * When the topic with this incarnation was created, in epoch milliseconds. It is 0 if the time is
+   * in the future, so that a wrong clock does not exempt the topic from restores and recoveries.
+   */
+  public static long createdMillis(long incarnation, long nowMillis) {
+    return NodeClock.isFuture(incarnation, nowMillis) ? 0 : incarnation;
+  }
+
+  /**
    * Whether a recovery at the given time (epoch milliseconds) may have lost changes to this state.
    */
-  public boolean predates(long recoveryMillis) {
-    return Math.max(incarnation, recoveredMillis) < recoveryMillis;
+  public boolean predates(long recoveryMillis, long nowMillis) {
+    return Math.max(createdMillis(incarnation, nowMillis), recoveredMillis) < recoveryMillis;
   }
 
   /**
