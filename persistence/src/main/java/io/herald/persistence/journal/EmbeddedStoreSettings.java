@@ -17,7 +17,7 @@ import java.time.Duration;
  *     the log file
  * @param commitLogBytes size of each of the two files of the node-wide commit log
  * @param commitLogBufferBytes maximum amount of data that is only in the commit log and in memory
- * @param segmentFileBytes size at which a log file is rolled
+ * @param segmentFileBytes size at which a log file is rolled, unless the store is replicated
  * @param indexIntervalBytes distance between two entries of a sparse index
  * @param openFilesMax maximum number of open files
  * @param rollDeletedBytes an active file is rolled once its deleted data exceeds this size and half

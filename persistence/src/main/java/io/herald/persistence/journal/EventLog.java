@@ -60,7 +60,10 @@ final class EventLog {
     this.persistenceId = persistenceId;
     this.directory = directory;
     this.directoryName = directory.getFileName().toString().getBytes(StandardCharsets.US_ASCII);
-    this.fileBytesMax = context.settings().segmentFileBytes();
+    // A replica must fsync a file before it starts the next one, and its Raft group would wait for
+    // that. Its files stay bounded: a partition limits its segments, and deletions roll other logs.
+    this.fileBytesMax =
+        context.isReplicated() ? Long.MAX_VALUE : context.settings().segmentFileBytes();
     this.files = recovered.files();
     this.view = recovered;
     this.writtenSequenceNr = recovered.highestSequenceNr();

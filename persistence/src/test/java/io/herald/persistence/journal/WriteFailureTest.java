@@ -89,6 +89,21 @@ final class WriteFailureTest {
     }
   }
 
+  /** Its Raft group would wait too, although the Raft log already has the events. */
+  @Test
+  void aReplicaAppliesWritesOfAnySizeWithoutAnFsync() {
+    EmbeddedStoreSettings settings = RawStore.settings(directory, Durability.PROCESS);
+    int events = (int) settings.segmentFileBytes() / 20; // more than five full files
+    try (RawStore store = RawStore.copy(settings, disk)) {
+      int forces = disk.forces();
+      for (int event = 1; event <= events; event++) {
+        store.apply("p", event).join();
+      }
+      assertThat(disk.forces()).isEqualTo(forces);
+      assertIsWhole(store, events);
+    }
+  }
+
   /** The timer would never call {@code syncAll} again if that threw anything. */
   @Test
   void filesAreForcedAgainAfterAnOutOfMemoryError() {
