@@ -193,7 +193,6 @@ class LauncherIT {
     }
   }
 
-  /** A mount namespace shows the script a cgroup tree as under systemd. */
   @ParameterizedTest
   @CsvSource({
     "0::/a.slice/b.service,       a.slice/b.service/memory.max",
@@ -205,20 +204,98 @@ class LauncherIT {
   @Tag("long")
   void theHeapFollowsTheLimitOfAnyEnclosingCgroup(String membership, String limit)
       throws Exception {
-    Files.writeString(directory.resolve("membership"), "5:cpu:/\n" + membership + "\n");
     Path file = directory.resolve("tree").resolve(limit);
     Files.createDirectories(file.getParent());
     Files.writeString(file, (384 << 20) + "\n");
+    String options = "-XX:-UseContainerSupport " + PRINT_FLAGS; // Java 25 crashes on this tree
+    try (Fork java = versionInCgroup(membership, Map.of("HERALD_JAVA_OPTS", options))) {
+      assumeMounted(java);
+      expectHeap(java, 128);
+    }
+  }
+
+  /** A stand-in for Java prints what it receives on a machine with 128 cores. */
+  @ParameterizedTest
+  @CsvSource({
+    "start,   1g,   ,                          ,  8, 8",
+    "pipe,    1g,   ,                          ,  8, 8",
+    "version, 128m, ,                          ,  2, 1",
+    "start,   16g,  ,                          ,   , 128",
+    "start,   256g, ,                          ,   ,",
+    "start,   1g,   -XX:ActiveProcessorCount=9, 3, 9, 3"
+  })
+  void coresAndMallocArenasFollowTheMemory(
+      String command, String memory, String option, String ownArenas, String cores, String arenas)
+      throws Exception {
+    Map<String, String> environment = largeMachine(memory);
+    environment.put("JAVA_TOOL_OPTIONS", option == null ? "" : option);
+    environment.put("MALLOC_ARENA_MAX", ownArenas == null ? "" : ownArenas);
+    try (Fork java = launch(packaged, environment, List.of(command))) {
+      expectCores(java, cores);
+      assertThat(java.lines()).contains("arenas=" + (arenas == null ? "" : arenas));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "0::/a/b,              a/cpu.max,              250000 100000,  3",
+    "0::/a/b,              a/b/cpu.max,            2000000 100000, 8",
+    "0::/a/b,              a/b/cpu.max,            max 100000,     8",
+    "'3:cpu,cpuacct:/a/b', cpu/a/cpu.cfs_quota_us, 50000,          1",
+    "'3:cpu,cpuacct:/a/b', cpu/a/cpu.cfs_quota_us, -1,             8"
+  })
+  @Tag("long")
+  void theCoresStayWithinTheCpuLimit(String membership, String limit, String value, String cores)
+      throws Exception {
+    Path file = directory.resolve("tree").resolve(limit);
+    Files.createDirectories(file.getParent());
+    Files.writeString(file, value + "\n");
+    Files.writeString(file.resolveSibling("cpu.cfs_period_us"), "100000\n");
+    try (Fork java = versionInCgroup(membership, largeMachine("1g"))) {
+      assumeMounted(java);
+      expectCores(java, cores);
+    }
+  }
+
+  private Map<String, String> largeMachine(String memory) throws IOException {
+    Path bin = Files.createDirectories(directory.resolve("large/bin"));
+    String java =
+        "printf '%%s\\n' 'java version \"%s\"' \"$@\" arenas=$MALLOC_ARENA_MAX"
+            .formatted(Runtime.version());
+    for (var program : Map.of("nproc", "echo 128", "java", java).entrySet()) {
+      Path file =
+          Files.writeString(bin.resolve(program.getKey()), "#!/bin/sh\n" + program.getValue());
+      assertThat(file.toFile().setExecutable(true)).isTrue();
+    }
+    return new HashMap<>(
+        Map.of(
+            "JAVA_HOME", bin.getParent().toString(),
+            "PATH", bin + ":" + System.getenv("PATH"),
+            "HERALD_JAVA_OPTS", "-XX:MaxRAM=" + memory));
+  }
+
+  /** {@code cores} is null if the JVM must count them itself. */
+  private static void expectCores(Fork java, String cores) throws IOException {
+    String option = "-XX:ActiveProcessorCount=";
+    assertThat(java.exitCode()).as("%s", java.errors()).isZero();
+    assertThat(java.lines())
+        .filteredOn(line -> line.startsWith(option))
+        .isEqualTo(cores == null ? List.of() : List.of(option + cores));
+  }
+
+  /** A mount namespace shows the script the directory "tree" as its cgroups. */
+  private Fork versionInCgroup(String membership, Map<String, String> environment)
+      throws IOException {
+    Files.writeString(directory.resolve("membership"), "5:pids:/\n" + membership + "\n");
     String script =
         "unshare -rm sh -c 'mount --bind tree /sys/fs/cgroup && mount --bind membership"
             + " /proc/$$/cgroup && echo mounted && exec \"$0\" version' \"$0\"";
-    List<String> command = List.of("sh", "-c", script, packaged.toString());
-    String options = "-XX:-UseContainerSupport " + PRINT_FLAGS; // Java 25 crashes on this tree
-    try (Fork java = Fork.start(directory, Map.of("HERALD_JAVA_OPTS", options), command)) {
-      java.exitCode();
-      assumeThat(java.lines()).as("a mount namespace").contains("mounted");
-      expectHeap(java, 128);
-    }
+    return Fork.start(directory, environment, List.of("sh", "-c", script, packaged.toString()));
+  }
+
+  private static void assumeMounted(Fork java) throws IOException {
+    java.exitCode();
+    assumeThat(java.lines()).as("a mount namespace").contains("mounted");
   }
 
   private static void expectHeap(Fork java, long mebibytes) throws IOException {
