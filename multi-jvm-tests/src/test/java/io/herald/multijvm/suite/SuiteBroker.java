@@ -8,6 +8,7 @@ import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.testkit.Await;
+import io.herald.testkit.Cores;
 import io.herald.testkit.NsqConnection;
 import java.io.IOException;
 import java.time.Duration;
@@ -70,11 +71,17 @@ final class SuiteBroker
     this.start = start;
   }
 
-  /** One node with the embedded store, or the nsqd that {@code -Dherald.nsqd} names. */
+  /**
+   * One node with the embedded store, or the nsqd that {@code -Dherald.nsqd} names. The node sees
+   * 16 cores, so that connections and topics are spread over eight event loops on any machine.
+   */
   static SuiteBroker embedded() {
     return new SuiteBroker(
         () -> {
-          LaunchOptions options = LaunchOptions.defaults();
+          LaunchOptions options =
+              LaunchOptions.defaults()
+                  .withJavaOption("-XX:ActiveProcessorCount=16")
+                  .withJavaOption("-XX:ParallelGCThreads=" + Cores.ACTUAL);
           for (String flag : FLAGS) {
             options = options.withHerald(flag.split("=", 2)[0], flag.split("=", 2)[1]);
           }
