@@ -326,15 +326,6 @@ public record BrokerSettings(
     return DEDUP_KEY_BYTES * dedupKeysMax;
   }
 
-  /**
-   * The largest plausible delay, in milliseconds; a later due time indicates a wrong clock. It is
-   * at least 30 days plus an hour, because a stored delay may predate a reduction of the limits.
-   */
-  public long plausibleDelayMillis() {
-    long configured = Math.max(maxDeferTimeout.toMillis(), maxReqTimeout.toMillis());
-    return Math.max(configured, Duration.ofDays(30).toMillis()) + Duration.ofHours(1).toMillis();
-  }
-
   /** The TLS handshake timeout: at most 5 s, as in nsqd. */
   public Duration tlsHandshakeTimeout() {
     return firstCommandTimeout.compareTo(HANDSHAKE_MAX) < 0 ? firstCommandTimeout : HANDSHAKE_MAX;

@@ -6,14 +6,16 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * The messages of a partition that must be retained for one or more channels.
  *
- * @param unfinished offsets that have been read but not finished, except parked ones
+ * @param unfinished offsets that are known to be unfinished
  * @param parked for each channel cursor, the offset ranges with deferred messages that are not
- *     tracked individually, and are read from the log again when they are due
+ *     tracked individually, and are read from the log again when they are due; sorted by offset
  * @param readTo all messages at or after this offset are also needed
  */
 public record NeededMessages(
@@ -33,15 +35,25 @@ public record NeededMessages(
       return from(0);
     }
     NeededMessages now =
-        new NeededMessages(
-            ledger.view().counts().unfinished(),
-            List.of(ledger.parked().spans()),
-            ledger.readOffset());
+        of(ledger.view().counts().unfinished(), ledger.parked().spans(), ledger.readOffset());
     return stored.cursor().map(NeededMessages::of).map(now::and).orElse(now);
   }
 
   private static NeededMessages of(CursorState cursor) {
-    return new NeededMessages(cursor.unfinished(), List.of(cursor.parked()), cursor.readTo());
+    return of(cursor.unfinished(), cursor.parked(), cursor.readTo());
+  }
+
+  /** Lists the spans that contain all of their offsets as unfinished, so that counts are exact. */
+  private static NeededMessages of(OffsetRanges unfinished, List<DeferredSpan> spans, long readTo) {
+    Map<Boolean, List<DeferredSpan>> byIsFull =
+        spans.stream()
+            .collect(
+                Collectors.partitioningBy(
+                    span -> !span.isEstimate() && span.count() == span.to() - span.from()));
+    return new NeededMessages(
+        unfinished.union(DeferredSpan.offsets(byIsFull.get(true))),
+        List.of(byIsFull.get(false)),
+        readTo);
   }
 
   public NeededMessages and(NeededMessages other) {
@@ -51,7 +63,7 @@ public record NeededMessages(
         Math.min(readTo, other.readTo));
   }
 
-  /** The messages in {@code [from, to)}. */
+  /** The messages in {@code [from, to)}, with the unread ones listed as unfinished. */
   public NeededMessages within(long from, long to) {
     List<List<DeferredSpan>> spans =
         parked.stream()
@@ -59,14 +71,16 @@ public record NeededMessages(
             .filter(each -> !each.isEmpty())
             .distinct()
             .toList();
-    return new NeededMessages(unfinished.within(from, to), spans, readTo);
+    OffsetRanges read = unfinished.within(from, to);
+    OffsetRanges all = readTo < to ? read.union(OffsetRanges.of(Math.max(from, readTo), to)) : read;
+    return new NeededMessages(all, spans, to);
   }
 
   /**
-   * Estimates how many messages have been read but are still unfinished or deferred. Channels
-   * mostly have the same deferred messages, so only the highest count of any channel is included.
+   * Counts the messages below {@code readTo}; an estimate if any are parked. Channels mostly have
+   * the same deferred messages, so only the highest count of any channel is included.
    */
-  public long readCount() {
+  public long count() {
     return unfinished.offsetCount()
         + parked.stream().mapToLong(DeferredSpan::count).max().orElse(0);
   }

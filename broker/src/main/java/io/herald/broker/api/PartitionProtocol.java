@@ -190,4 +190,10 @@ public final class PartitionProtocol {
 
   /** An ephemeral channel that was about to be closed has a consumer again. */
   public record ChannelInUse(ChannelName channel) implements Command {}
+
+  /**
+   * A channel is about to store that it has discarded messages from this offset on. The partition
+   * restarts their retention age, and then runs {@code stored}.
+   */
+  public record KeepDiscarded(long from, Runnable stored) implements Command {}
 }

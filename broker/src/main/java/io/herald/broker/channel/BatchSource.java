@@ -9,6 +9,7 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
@@ -62,8 +63,11 @@ final class BatchSource {
   private long request; // number of the latest read request; older replies are ignored
   private HistoryReader.Reading reading;
 
-  /** The end offset of the segment that is being read from the store. */
-  private long readingEnd;
+  /** The segment that is being read from the store. */
+  private ReadReply.Stored readingFrom;
+
+  /** Gaps below this offset are not losses: compaction has removed finished messages there. */
+  private long compactedTo;
 
   private boolean isLastReadEmpty;
   private boolean isFromArchive;
@@ -325,12 +329,13 @@ final class BatchSource {
   /** Skips and reports messages that are damaged, or that an ephemeral topic has dropped. */
   private void lose(long upTo) {
     long end = Math.min(upTo, readableTo);
-    long lost = restores.count(ledger.readOffset(), end);
+    long from = Math.max(ledger.readOffset(), compactedTo);
+    long lost = restores.count(from, end);
     if (lost > 0) { // do not report offsets that have already been declared lost
-      lost -= ledger.lost().within(ledger.readOffset(), end).offsetCount();
+      lost -= ledger.lost().within(from, end).offsetCount();
     }
     if (lost > 0) {
-      context.reportMissing(lost, ledger.readOffset());
+      context.reportMissing(lost, from);
     }
     ledger.skipUnread(end);
   }
@@ -376,11 +381,14 @@ final class BatchSource {
     if (reply instanceof ReadReply.Found found) {
       found.batches().forEach(this::buffer);
     } else if (reply instanceof ReadReply.Missing missing) {
+      compactedTo = missing.isCompacted() ? missing.nextOffset() : 0;
       lose(missing.nextOffset());
     } else if (reply instanceof ReadReply.Stored stored) {
       isLastReadEmpty = true;
       isFromArchive = stored.isArchived();
-      readingEnd = stored.endOffset();
+      readingFrom = stored;
+      Segment segment = stored.current().get();
+      compactedTo = segment != null && segment.isCompacted() ? segment.completeFrom() : 0;
       long groupBytes = (budget.bytesMax() - budget.bytes()) / READS_PER_BUDGET;
       reading = context.history().read(stored, ledger.readOffset(), groupBytes);
     }
@@ -393,7 +401,10 @@ final class BatchSource {
     }
     isAsking = false;
     isLate = failure != null;
-    if (failure != null) {
+    if (readingFrom.current().get() == null) {
+      // Compaction has replaced the segment, so this read may lack messages that still exist.
+      stopReading();
+    } else if (failure != null) {
       context.logUnreadable("stored messages", failure);
       stopReading();
       pause();
@@ -403,7 +414,7 @@ final class BatchSource {
     } else {
       reading = null;
       if (isLastReadEmpty) {
-        lose(readingEnd);
+        lose(readingFrom.endOffset());
       }
     }
   }

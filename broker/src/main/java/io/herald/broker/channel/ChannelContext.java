@@ -108,6 +108,13 @@ record ChannelContext(
             offset, aheadBytes, actor.getSelf(), reply -> resumed(() -> next.accept(reply))));
   }
 
+  /** Runs {@code next} once the partition retains the messages from an offset on for an undo. */
+  void keepDiscarded(long from, Runnable next) {
+    pending.incrementAndGet();
+    ActorRef<ChannelProtocol.Command> self = actor.getSelf();
+    partition.tell(new PartitionProtocol.KeepDiscarded(from, () -> self.tell(resumed(next))));
+  }
+
   private Channel.Resumed resumed(Runnable next) {
     return new Channel.Resumed(
         () -> {

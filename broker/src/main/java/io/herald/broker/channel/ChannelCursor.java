@@ -75,6 +75,7 @@ final class ChannelCursor {
   private long unstoredSince; // when the first unconfirmed flush began, in nanos; 0 if none
   private boolean isFlushScheduled;
   private boolean isSeeking;
+  private int suspensions; // see suspend()
 
   ChannelCursor(
       ActorContext<ChannelProtocol.Command> context,
@@ -179,7 +180,7 @@ final class ChannelCursor {
     if (unstoredSince == 0 && ledger.order().isFlushAwaited()) {
       write(ledger);
     }
-    if (!isFlushScheduled && !isFlushing && !isSeeking && ledger.hasChanges()) {
+    if (!isFlushScheduled && !isFlushing && !isSeeking() && ledger.hasChanges()) {
       isFlushScheduled = true;
       timers.startSingleTimer(FlushTick.INSTANCE, interval);
     }
@@ -191,7 +192,7 @@ final class ChannelCursor {
   }
 
   private void write(ChannelLedger ledger) {
-    boolean isBusy = isFlushing || isSeeking;
+    boolean isBusy = isFlushing || isSeeking();
     CursorAdvanced delta = isBusy || !leaderEpoch.isValid() ? null : ledger.delta();
     if (delta == null) {
       answerDrainers();
@@ -236,7 +237,7 @@ final class ChannelCursor {
   }
 
   private void answerDrainers() {
-    if (!isFlushing && !isSeeking) {
+    if (!isFlushing && !isSeeking()) {
       List<Runnable> answered = List.copyOf(drainers);
       drainers.clear();
       answered.forEach(Runnable::run);
@@ -297,9 +298,23 @@ final class ChannelCursor {
     return kept != null && (kept.isWriting() || kept.isInDoubt());
   }
 
-  /** Whether the new position of a seek is still being stored. */
+  /** Whether the channel's new position, after a seek or a discard, is not stored yet. */
   boolean isSeeking() {
-    return isSeeking;
+    return isSeeking || suspensions > 0;
+  }
+
+  /** Stops flushing until {@link #resume} is called, so that the stored position stays the same. */
+  void suspend() {
+    suspensions++;
+  }
+
+  /** Ends a suspension. {@code first} may write to the cursor before the next flush does. */
+  void resume(ChannelLedger ledger, Runnable first) {
+    suspensions--;
+    first.run();
+    if (!drainers.isEmpty()) {
+      flush(ledger);
+    }
   }
 
   /**
@@ -348,7 +363,7 @@ final class ChannelCursor {
         List.of(),
         () ->
             then.accept(
-                isSeeking
+                isSeeking()
                     ? StoredCursor.UNREADABLE
                     : StoredCursor.of(kept.state(), !isFlushing && !ledger.hasChanges())),
         () -> then.accept(StoredCursor.UNREADABLE));

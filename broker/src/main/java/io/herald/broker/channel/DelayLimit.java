@@ -11,12 +11,10 @@ final class DelayLimit {
   private static final long CHECK_INTERVAL_MILLIS = 60_000;
 
   private final ChannelLedger ledger;
-  private final ChannelServices shared;
-  private long limitMillis = Long.MAX_VALUE; // the limit last passed to the ledger
+  private boolean isTrusted;
 
-  DelayLimit(ChannelContext context, ChannelLedger ledger) {
+  DelayLimit(ChannelLedger ledger) {
     this.ledger = ledger;
-    this.shared = context.shared();
     update(NodeClock.millis());
   }
 
@@ -26,17 +24,14 @@ final class DelayLimit {
    * untrusted.
    */
   void update(long nowMillis) {
-    long wanted = NodeClock.isTrusted() ? shared.broker().plausibleDelayMillis() : Long.MAX_VALUE;
-    if (wanted != limitMillis) {
-      limitMillis = wanted;
-      ledger.limitDelays(wanted, nowMillis);
+    if (NodeClock.isTrusted() != isTrusted) {
+      isTrusted = !isTrusted;
+      ledger.trustClock(isTrusted, nowMillis);
     }
   }
 
   /** Time of the next {@link #update}, in epoch milliseconds; Long.MAX_VALUE = never. */
   long nextMillis() {
-    return limitMillis < Long.MAX_VALUE
-        ? Long.MAX_VALUE
-        : NodeClock.millis() + CHECK_INTERVAL_MILLIS;
+    return isTrusted ? Long.MAX_VALUE : NodeClock.millis() + CHECK_INTERVAL_MILLIS;
   }
 }

@@ -145,7 +145,7 @@ final class Delivery {
     this.redeliveries = new MessageFetch(context, unreadable, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
     this.monitor = new OrderingMonitor(context, ledger, stats);
-    this.delayLimit = new DelayLimit(context, ledger);
+    this.delayLimit = new DelayLimit(ledger);
     this.spans = new SpanReader(context, unreadable, ledger.parked());
     this.memory = new ChannelMemory(context, ledger, deferred, times);
     this.deliveryMemory = new DeliveryMemory(topic);
@@ -199,6 +199,10 @@ final class Delivery {
     isSkipping = settings.skip();
     envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
     settlements.configure(name, settings);
+  }
+
+  boolean isSkipping() {
+    return isSkipping;
   }
 
   void remove(long consumer) {
@@ -558,6 +562,7 @@ final class Delivery {
       walkedOffset = batch.baseOffset();
       walkedPosition = batch.from();
       times.note(batch);
+      noteDelay(batch.deferrals().latestDueMillis(), batch);
     }
     limitRate(now, (batch.to() - batch.from()) / (batch.endOffset() - batch.baseOffset()));
     deliveredCount = 0;
@@ -583,6 +588,13 @@ final class Delivery {
     }
     outboxes.pauseOverfull();
     return taken;
+  }
+
+  /** Both times come from the same clock, so the delay is right even if that clock was wrong. */
+  private void noteDelay(long dueMillis, MessageBatch batch) {
+    if (dueMillis > 0) {
+      ledger.noteDelay(dueMillis - batch.publishedMillis());
+    }
   }
 
   private void deliver(long consumer, long firstOffset, int count) {
@@ -625,7 +637,9 @@ final class Delivery {
       long now = NodeClock.millis();
       applyTimeLimits(now);
       boolean isForIt = batch.metadata().isFor(name);
-      if (!ledger.admit(offset, isForIt, batch.deferrals().dueMillisOf(offset), now)) {
+      long due = batch.deferrals().dueMillisOf(offset);
+      noteDelay(due, batch);
+      if (!ledger.admit(offset, isForIt, due, now)) {
         return;
       }
       limitRate(now, MessageFrame.next(batch.bytes(), position) - position);

@@ -268,11 +268,18 @@ public final class ChannelLedger {
   }
 
   /**
-   * Sets the maximum delay that a client can have requested. A due time beyond that must come from
-   * an incorrect clock, so the message becomes due immediately.
+   * Records the delay of a deferred publish. Call this before passing its due time to the ledger.
    */
-  public void limitDelays(long maxMillis, long nowMillis) {
-    redeliveries.limitDelays(maxMillis, nowMillis, changes);
+  public void noteDelay(long millis) {
+    redeliveries.noteDelay(millis);
+  }
+
+  /**
+   * While the clock is trusted, a due time far beyond the channel's longest delay must come from an
+   * incorrect clock, so its message becomes due immediately.
+   */
+  public void trustClock(boolean isTrusted, long nowMillis) {
+    redeliveries.trustClock(isTrusted, nowMillis, changes);
     parked.timeIs(nowMillis);
   }
 
@@ -957,7 +964,8 @@ public final class ChannelLedger {
   public Counters counters() {
     return new Counters(
         recoveredCounters.requeued() + window.requeues,
-        recoveredCounters.timedOut() + window.timeouts);
+        recoveredCounters.timedOut() + window.timeouts,
+        redeliveries.longestDelayMillis());
   }
 
   public long timeoutCount() {

@@ -160,7 +160,7 @@ final class CursorChanges {
   private CursorAdvanced drain(Counters counters) {
     PendingMessages pending = changed.drain();
     if (!changed.isEmpty()) {
-      return partialFlush(pending);
+      return partialFlush(pending, counters);
     }
     isDirty = false;
     ledger.order.flushBegan();
@@ -198,11 +198,21 @@ final class CursorChanges {
    * Otherwise, recovery could deliver a deferred message early, because its due time is not stored
    * yet.
    */
-  private CursorAdvanced partialFlush(PendingMessages pending) {
+  private CursorAdvanced partialFlush(PendingMessages pending, Counters counters) {
     OffsetRanges none = OffsetRanges.EMPTY;
     long readTo = flushedReadTo;
     return new CursorAdvanced(
-        flushedFloor, none, readTo, pending, none, none, flushedDroppedCount, none, readTo);
+        flushedFloor,
+        none,
+        readTo,
+        pending,
+        none,
+        none,
+        flushedDroppedCount,
+        none,
+        readTo,
+        counters,
+        DeferredSpan.Changes.NONE);
   }
 
   /** Applies a seek that has been stored; no flush may be in progress. */

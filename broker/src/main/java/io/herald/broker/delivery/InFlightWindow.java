@@ -157,6 +157,7 @@ final class InFlightWindow {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
       messages.state(slot, DEFERRED);
       slots.time[i] = now + delay;
+      redeliveries.noteDelay(delay);
       redeliveries.defer(offset, now + delay);
     } else {
       return false;

@@ -1,5 +1,7 @@
 package io.herald.broker.delivery;
 
+import java.time.Duration;
+
 /**
  * The limits of a channel.
  *
@@ -27,6 +29,14 @@ public record Limits(
     if (maxDeferred < 0 || maxMsgTimeoutMillis <= 0 || maxReqTimeoutMillis < 0) {
       throw new IllegalArgumentException("limits must be positive");
     }
+  }
+
+  /**
+   * How far ahead a due time can be without indicating a wrong clock, given the longest delay that
+   * was accepted. The margin covers clock errors that have gone undetected.
+   */
+  public static long plausibleDelayMillis(long longestDelayMillis) {
+    return longestDelayMillis + Duration.ofDays(30).toMillis();
   }
 
   public Limits(int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis) {

@@ -74,7 +74,8 @@ final class Redeliveries {
   MemoryPressure pressure = MemoryPressure.NONE;
   private long nowMillis; // the latest known time
   private int untriedDeferred; // deferred messages that were never delivered
-  private long delayMaxMillis = Long.MAX_VALUE;
+  private boolean isClockTrusted;
+  private long longestDelayMillis;
   private long othersFirst; // deliveries to make before a failed message is retried
   private long readMillis; // publish time of the last batch read from the log
   private boolean isTurnOfNew; // with filters, new messages and redeliveries take turns
@@ -88,6 +89,7 @@ final class Redeliveries {
 
   /** Restores the unfinished messages from the stored cursor. */
   void recover(CursorState cursor, KeyOrder order) {
+    longestDelayMillis = cursor.counters().longestDelayMillis();
     int slotsLeft = dispatcher.isOrdered ? 0 : RECOVERED_MAX;
     OffsetRanges unfinished = cursor.unfinished();
     PendingMessages pending = cursor.pending();
@@ -324,8 +326,16 @@ final class Redeliveries {
     }
   }
 
-  void limitDelays(long maxMillis, long now, CursorChanges changes) {
-    delayMaxMillis = maxMillis;
+  void noteDelay(long millis) {
+    longestDelayMillis = Math.max(longestDelayMillis, millis);
+  }
+
+  long longestDelayMillis() {
+    return longestDelayMillis;
+  }
+
+  void trustClock(boolean isTrusted, long now, CursorChanges changes) {
+    isClockTrusted = isTrusted;
     deferred.changeDues(
         (offset, due) -> {
           if (capped(due, now) == due) {
@@ -338,9 +348,11 @@ final class Redeliveries {
         });
   }
 
-  /** Returns {@code due}, or {@code now} if {@code due} is further ahead than the maximum delay. */
+  /** Returns {@code due}, or {@code now} if {@code due} must have come from a wrong clock. */
   long capped(long due, long now) {
-    return due - now > delayMaxMillis ? now : due;
+    return isClockTrusted && due - now > Limits.plausibleDelayMillis(longestDelayMillis)
+        ? now
+        : due;
   }
 
   /** Defers a message and resets its attempt and failure counts. */

@@ -70,6 +70,12 @@ public sealed interface ReadReply {
 
   /**
    * The message is deleted, lost or not yet written. Reading can continue at {@code nextOffset}.
+   *
+   * @param isCompacted whether compaction has removed it, because it was finished
    */
-  record Missing(long nextOffset) implements ReadReply {}
+  record Missing(long nextOffset, boolean isCompacted) implements ReadReply {
+    public Missing(long nextOffset) {
+      this(nextOffset, false);
+    }
+  }
 }

@@ -11,6 +11,7 @@ import io.herald.broker.partition.SegmentPlanner.Compact;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Usage;
 import io.herald.broker.request.BrokerException;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
 import io.herald.persistence.partition.PartitionId;
@@ -122,6 +123,10 @@ final class Compaction {
     Segment segment = step.get().segment();
     switch (step.get().kind()) {
       case QUERY -> when(channels.needed(), known -> next(Optional.of(known)));
+      case SEAL -> {
+        log.seal();
+        end();
+      }
       case MEASURE ->
           when(
               reader(segment, needed.orElseThrow()).measure(),
@@ -141,7 +146,8 @@ final class Compaction {
   private Needs needs(NeededMessages needed) {
     return new Needs(
         needed.readTo(),
-        each -> needed.within(each.baseOffset(), each.endOffset()).readCount(),
+        each -> needed.within(each.baseOffset(), each.endOffset()).count(),
+        each -> !needed.within(each.baseOffset(), each.endOffset()).parked().isEmpty(),
         measured);
   }
 
@@ -187,34 +193,32 @@ final class Compaction {
   }
 
   private void copy(Segment old, NeededMessages needed) {
-    if (old.endOffset() > needed.readTo()) {
+    Segment current = log.current(old);
+    boolean wasDiscarded = current != null && !current.times().equals(old.times());
+    if (wasDiscarded || !SegmentPlanner.mayCompact(old, needed.readTo())) {
       end();
       return;
     }
     NeededReader reader = reader(old, needed);
+    log.cleaner().blockBelow(reader.completeFrom());
     when(
         reader.nextChunk(),
         first -> {
           if (first.isEmpty()) {
-            boolean marksGap = SegmentPlanner.followsComplete(log.manifest(), old);
-            replace(old, marksGap ? newNumber() : 0, SegmentState.EMPTY, 0);
+            replace(old, 0, SegmentState.EMPTY, reader);
           } else {
             store(old, reader, first);
           }
         });
   }
 
-  private static long newNumber() {
-    return -ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
-  }
-
   private void store(Segment old, NeededReader reader, Queue<MessageBatch> first) {
-    long number = newNumber();
+    long number = -ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
     Runnable write =
         () -> {
           CompletableFuture<SegmentState> written = new CompletableFuture<>();
           context.spawnAnonymous(writer(id.segmentPersistenceId(number), reader, first, written));
-          when(written, state -> replace(old, number, state, reader.count()));
+          when(written, state -> replace(old, number, state, reader));
         };
     log.persist(List.of(new CarryOverStarted(number)), write, this::end);
   }
@@ -275,7 +279,7 @@ final class Compaction {
     return reply instanceof TopicPartition.SegmentWritten written ? written.state() : null;
   }
 
-  private void replace(Segment old, long number, SegmentState state, long count) {
+  private void replace(Segment old, long number, SegmentState state, NeededReader reader) {
     if (log.manifest().segments().stream().noneMatch(each -> each.number() == old.number())
         || log.cleaner().isBeingDeleted(old)) {
       end(); // the original is already being deleted; housekeeping deletes the copy
@@ -287,9 +291,10 @@ final class Compaction {
             old.endOffset(),
             number,
             state.bytes(),
-            old.sealedAtMillis(),
+            NodeClock.millis(),
             state.index(),
-            count);
+            reader.count(),
+            reader.completeFrom());
     Runnable replaced =
         () -> {
           isFailing = false;

@@ -14,6 +14,7 @@ import io.herald.config.StoreSettings;
  * @param canFreeSpace whether the partition could free space under {@link DiskPressure}
  * @param channelsStartedMillis when the grace period for consumers to reconnect began; see {@link
  *     UnusedChannel}
+ * @param finishedTo every channel has finished the messages below this offset
  */
 record IdlePartition(
     long incarnation,
@@ -23,16 +24,11 @@ record IdlePartition(
     StoreSettings settings,
     boolean canFreeSpace,
     long channelsStartedMillis,
+    long finishedTo,
     Writes writes,
     Sweeps sweeps) {
   /** The {@link PartitionLog} fields that are restored when the partition starts again. */
-  record Writes(
-      long lastWrittenMillis,
-      long writesFrom,
-      long latestDueMillis,
-      long keysFrom,
-      long snapshotSequenceNr,
-      boolean isOpenSegmentOurs) {}
+  record Writes(long keysFrom, long snapshotSequenceNr, boolean isOpenSegmentOurs) {}
 
   /**
    * The progress of the periodic job that cleans up and audits the archive. {@code archiveId} is 0

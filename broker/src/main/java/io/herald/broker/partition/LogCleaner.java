@@ -6,9 +6,9 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.cluster.leadership.LeadershipLostException;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
-import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
@@ -52,7 +52,7 @@ final class LogCleaner {
   private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // purges not yet started
   private int deletions; // calls of delete whose purges have not been queued yet
   private long droppingTo;
-  private long blockedBelow; // segments below this offset are being replaced
+  private long blockedBelow; // messages below this offset are being compacted
 
   LogCleaner(PartitionLog log) {
     this.context = log.context;
@@ -81,9 +81,34 @@ final class LogCleaner {
     return unlisting.contains(segment.number()) || purging.contains(segment.number());
   }
 
-  /** Whether a segment still has all its messages, and none are being deleted. */
-  boolean isComplete(Segment segment) {
-    return !isBeingDeleted(segment) && !segment.isCompacted() && segment.endOffset() > blockedBelow;
+  /** The offset below which messages are being deleted or compacted; 0 if none are. */
+  long deletingTo() {
+    return manifest.state().segments().stream()
+        .filter(this::isBeingDeleted)
+        .mapToLong(Segment::endOffset)
+        .reduce(blockedBelow, Math::max);
+  }
+
+  /**
+   * Restarts the retention age from an offset on, because an administrator is discarding messages.
+   * Retries until that is stored, and then runs {@code stored}.
+   */
+  void keepDiscarded(long from, Runnable stored) {
+    manifest.persist(
+        List.of(new ManifestEvent.MessagesDiscarded(from, NodeClock.millis())),
+        stored,
+        () -> keepDiscarded(from, stored));
+  }
+
+  /**
+   * The lowest offset of the discards that are not stored yet; Long.MAX_VALUE if there are none.
+   */
+  long discardingFrom() {
+    return manifest
+        .pending()
+        .mapToLong(
+            each -> each instanceof ManifestEvent.MessagesDiscarded it ? it.from() : Long.MAX_VALUE)
+        .reduce(Long.MAX_VALUE, Math::min);
   }
 
   boolean isDeleting() {
@@ -153,7 +178,7 @@ final class LogCleaner {
     long from = listed.get(0).baseOffset();
     long to = listed.get(listed.size() - 1).endOffset();
     manifest.persist(
-        List.of(new ManifestEvent.SegmentsCarriedOver(from, to, 0, 0, 0, OffsetIndex.EMPTY, 0)),
+        List.of(ManifestEvent.SegmentsCarriedOver.removal(from, to)),
         () -> {
           listed.forEach(each -> unlisting.remove(each.number()));
           purgeable.complete(obsolete());

@@ -64,9 +64,18 @@ final class NeededReader {
     return count;
   }
 
+  /** The offset from which every message of the segment is needed. */
+  long completeFrom() {
+    OffsetRanges listed = needed.unfinished();
+    int last = listed.rangeCount() - 1;
+    return last >= 0 && listed.end(last) == segment.endOffset()
+        ? listed.start(last)
+        : segment.endOffset();
+  }
+
   /** Reads to the end without retaining any messages. */
   CompletionStage<Usage> measure() {
-    return read(false).thenApply(done -> new Usage(needed.readCount(), bytes, largestBytes));
+    return read(false).thenApply(done -> new Usage(needed.count(), count, bytes, largestBytes));
   }
 
   /** Reads the next messages into a queue, which the caller must drain. Empty if none are left. */

@@ -9,6 +9,7 @@ import io.herald.broker.archive.Tombstones;
 import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.channel.DeferredAhead;
 import io.herald.broker.delivery.DedupWindow;
+import io.herald.broker.delivery.Limits;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
@@ -175,11 +176,10 @@ final class PartitionLog {
   private int pendingStages;
   private int recoveryRetries;
   private boolean rollFailed;
+  private boolean rollsAfterWrite;
   private boolean cachedSinceHousekeeping;
-  private long writesFrom; // first offset written since the partition was started
-  private long latestDueMillis; // latest due time of the messages from writesFrom on
+  private long longestDelayMillis; // of the messages in "deferrals"
   private final DeferredAhead deferrals;
-  private long lastWrittenMillis = NodeClock.monotonicMillis();
 
   PartitionLog(
       ActorContext<PartitionProtocol.Command> context,
@@ -411,7 +411,6 @@ final class PartitionLog {
     segmentState = recovered;
     if (!isResuming) {
       snapshotSequenceNr = 0;
-      writesFrom = Math.max(writesFrom, recovered.nextOffset());
     }
     isResuming = false;
     Segment open = manifest.state().openSegment();
@@ -572,14 +571,10 @@ final class PartitionLog {
     return isEphemeral ? cachedFrom() : Math.max(oldestOffset, droppedTo);
   }
 
-  /** The first offset after the last segment that is incomplete or is being deleted. */
+  /** The lowest offset to which a channel may be rewound. */
   long firstKept() {
-    long first = tail;
-    List<Segment> all = manifest.state().segments();
-    for (int n = all.size() - 1; n >= 0 && cleaner.isComplete(all.get(n)); n--) {
-      first = Math.max(all.get(n).baseOffset(), firstOffset());
-    }
-    return first;
+    long first = ages().historyFrom(cleaner.deletingTo(), rules().retention().ageMillis());
+    return Math.min(tail, Math.max(first, firstOffset()));
   }
 
   BrokerException positionDeleted() {
@@ -605,8 +600,7 @@ final class PartitionLog {
   }
 
   private Segment closedNow(Segment open) {
-    return new Segment(
-        open.number(), open.baseOffset(), tail, segmentState.bytes(), 0, segmentState.index());
+    return open.closedAt(tail, segmentState);
   }
 
   long storedBytes() {
@@ -648,17 +642,12 @@ final class PartitionLog {
     return segmentState.bytes();
   }
 
-  /** The time since the last write, or since the partition was started. */
-  long idleMillis() {
-    return NodeClock.monotonicMillis() - lastWrittenMillis;
-  }
-
   SegmentAges ages() {
     return new SegmentAges(
         manifest.state(),
+        segmentState,
         topicRecoveredMillis,
         NodeClock.millis(),
-        idleMillis(),
         NodeClock::mayExpire);
   }
 
@@ -719,19 +708,11 @@ final class PartitionLog {
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
-        lastWrittenMillis,
-        writesFrom,
-        latestDueMillis,
-        keysFrom,
-        snapshotSequenceNr,
-        isOpenSegmentOurs && (writer != null || !hasLongReplay()));
+        keysFrom, snapshotSequenceNr, isOpenSegmentOurs && (writer != null || !hasLongReplay()));
   }
 
   /** Restores the state of a passivated partition. Call it before the log is recovered. */
   void resume(IdlePartition.Writes before) {
-    lastWrittenMillis = before.lastWrittenMillis();
-    writesFrom = before.writesFrom();
-    latestDueMillis = before.latestDueMillis();
     keysFrom = before.keysFrom();
     snapshotSequenceNr = before.snapshotSequenceNr();
     isOpenSegmentOurs = before.isOpenSegmentOurs();
@@ -847,14 +828,12 @@ final class PartitionLog {
     tail = batch.endOffset();
     if (batch.deferrals().size() > 0) {
       noteDeferrals(batch);
-      latestDueMillis = Math.max(latestDueMillis, batch.deferrals().latestDueMillis());
     }
     if (isEphemeral || !isHeld) {
       cache.add(batch);
       cachedSinceHousekeeping = true;
     }
-    lastWrittenMillis = NodeClock.monotonicMillis();
-    if (!isEphemeral && state.bytes() >= sealAtBytes) {
+    if (!isEphemeral && (state.bytes() >= sealAtBytes || rollsAfterWrite)) {
       roll();
     }
     return batch;
@@ -886,18 +865,32 @@ final class PartitionLog {
   private void noteDeferrals(MessageBatch batch) {
     if (batch.metadata().audience().isEmpty()) {
       deferrals.add(batch.deferrals(), NodeClock.millis());
+      long delay = batch.deferrals().latestDueMillis() - batch.publishedMillis();
+      longestDelayMillis = Math.max(longestDelayMillis, delay);
     }
   }
 
   /** The deferred messages that were published since the partition was started. */
   List<DeferredSpan> deferrals() {
     long now = NodeClock.millis();
-    long latest = now + shared.broker().plausibleDelayMillis();
+    long latest = now + Limits.plausibleDelayMillis(longestDelayMillis);
     return deferrals.spans(0, now).stream().filter(span -> span.lastDueMillis() <= latest).toList();
   }
 
+  /**
+   * Seals the open segment now, or after the write in progress. Does nothing if the log is down.
+   */
+  void seal() {
+    if (isWritable()) {
+      roll();
+    } else if (!isDown) {
+      rollsAfterWrite = true;
+    }
+  }
+
   /** Closes the current segment and opens the next one; appends wait in the meantime. */
-  void roll() {
+  private void roll() {
+    rollsAfterWrite = false;
     isDown = true;
     manifest.persist(rollEvents(), this::nextSegment, () -> rollFailed = true);
   }
@@ -908,9 +901,14 @@ final class PartitionLog {
    */
   private List<ManifestEvent> rollEvents() {
     List<ManifestEvent> events = new ArrayList<>(compressionChange());
+    long written = segmentState.bytes() == 0 ? NodeClock.millis() : segmentState.lastMillis();
     events.add(
         new ManifestEvent.SegmentSealed(
-            tail, segmentState.bytes(), NodeClock.millis() - idleMillis(), segmentState.index()));
+            tail,
+            segmentState.bytes(),
+            written,
+            segmentState.lastDueMillis(),
+            segmentState.index()));
     long base = tail;
     long number = manifest.state().nextSegment();
     if (isRestoring() || isOpenSegmentMissing) {
@@ -982,7 +980,7 @@ final class PartitionLog {
     }
     Segment segment = manifest.state().segmentFor(offset);
     if (offset < segment.baseOffset()) {
-      return new ReadReply.Missing(segment.baseOffset());
+      return new ReadReply.Missing(segment.baseOffset(), offset >= oldestOffset);
     }
     Segment known = segment.isOpen() ? closedNow(segment) : segment;
     return locate(known, known.index().floorSequenceNr(offset));
@@ -1007,16 +1005,12 @@ final class PartitionLog {
   /**
    * The offset below which all messages have expired. Considers whole segments only, so it may be
    * lower than necessary.
-   *
-   * <p>For segments from before the last start, the due times of deferred messages are unknown, so
-   * this assumes the longest delay that --max-defer-timeout currently allows. After a restart with
-   * a lower value, messages with a longer delay can therefore expire before they are due.
    */
   long outlivedTo(long ttlMillis) {
     SegmentAges ages = ages();
     long upTo = 0;
     for (Segment each : manifest.state().segments()) {
-      if (!ages.hasPassed(lastDueMillis(each, ages), ttlMillis)) {
+      if (!ages.hasPassed(ages.lastDueMillis(each), ttlMillis)) {
         break;
       }
       upTo = each.isOpen() ? tail : each.endOffset();
@@ -1024,18 +1018,11 @@ final class PartitionLog {
     return upTo;
   }
 
-  private long lastDueMillis(Segment segment, SegmentAges ages) {
-    long written = ages.writtenMillis(segment);
-    long dueMax = written + shared.broker().maxDeferTimeout().toMillis();
-    return Math.max(
-        written, segment.baseOffset() >= writesFrom ? Math.min(latestDueMillis, dueMax) : dueMax);
-  }
-
   /** The time at which each segment's messages have all expired, in epoch milliseconds. */
   LongStream outlivedMillis(long ttlMillis) {
     SegmentAges ages = ages();
     return manifest.state().segments().stream()
-        .mapToLong(each -> NodeClock.expiryMillis(lastDueMillis(each, ages), ttlMillis));
+        .mapToLong(each -> NodeClock.expiryMillis(ages.lastDueMillis(each), ttlMillis));
   }
 
   /** Drops what has expired from memory, and clears the cache of an idle partition. */

@@ -75,7 +75,7 @@ final class Passivation {
   private void resume(IdlePartition idle) {
     log.resume(idle.writes());
     log.tiering().objects().resume(idle.sweeps());
-    channels.resume(idle.channelsStartedMillis(), idle.clockSteps() != NodeClock.steps());
+    channels.resume(idle);
   }
 
   /** Called after each command of the partition. */
@@ -179,6 +179,7 @@ final class Passivation {
             log.shared.store(),
             lifecycle.canFreeSpace(),
             channels.startedMillis(),
+            channels.finishedTo(),
             log.writes(),
             log.tiering().objects().sweeps());
     partition.handOff(

@@ -58,8 +58,8 @@ final class SegmentLifecycle {
     return new SegmentPlanner.Log(
         log.manifest(),
         log.tail(),
-        log.openBytes(),
         log.ages(),
+        channels.heldTtlMillis() > 0,
         log.cleaner()::isBeingDeleted,
         space::diskBytesOf,
         log.shared.reserve().copyBytesMax(log.key));
@@ -79,10 +79,9 @@ final class SegmentLifecycle {
             || log.manifest().isCompacting()
             || space.isShrinking()
             || (log.shared.reserve().wasLowRecently(log.key) && canFreeSpace());
-    var cursors = new SegmentPlanner.Cursors(channels.finishedTo(), Optional.empty());
     return hasWork
         ? 0
-        : SegmentPlanner.deadlines(state(), cursors, log.rules(), NodeClock::expiryMillis)
+        : SegmentPlanner.deadlines(state(), log.rules(), NodeClock::expiryMillis)
             .filter(time -> time > housekeptMillis)
             .reduce(log.tiering().nextWorkMillis(), Math::min);
   }
@@ -133,8 +132,8 @@ final class SegmentLifecycle {
   }
 
   private void seal(Plan plan) {
-    if (plan.seals() && log.isWritable()) {
-      log.roll();
+    if (plan.seals() && !log.isDown()) {
+      log.seal();
       nextFullCheckMillis = Long.MIN_VALUE;
     }
   }

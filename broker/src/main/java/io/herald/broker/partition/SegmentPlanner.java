@@ -24,9 +24,13 @@ import java.util.stream.Stream;
  * <ol>
  *   <li>The last verified copy of an unfinished message is never deleted.
  *   <li>Every action that could free space is triggered at some level of {@link DiskPressure}.
- *   <li>The replayable history has no gaps: deletion starts at the oldest segment, and the history
- *       starts after the newest compacted segment.
+ *   <li>Deletion starts at the oldest segment, so that the replayable history is as long as
+ *       possible.
  * </ol>
+ *
+ * <p>Finished messages leave the log in a bounded time, whatever the traffic (decision 95). The
+ * open segment is sealed once its first message is as old as the retention age, and a segment whose
+ * last message is that old loses its finished messages, however few they are.
  */
 final class SegmentPlanner {
   /** The most segments that a partition reports as reclaimable at once when disk space is low. */
@@ -37,24 +41,35 @@ final class SegmentPlanner {
 
   private static final int SEGMENTS_PER_LIMIT = 4;
 
-  // A compaction must free at least 1/n of a segment's bytes; these are the values of n.
+  // These limit the work and the segments that a very short retention age causes; see period().
+  private static final long PERIOD_MILLIS_PER_SEGMENT = 1_000;
+  private static final long COMPACTED_BYTES_PER_MILLI = 1_000;
+
+  // A compaction that is not overdue must free at least 1/n of a segment's bytes; these are the
+  // values of n.
   private static final int WORTHWHILE = 2;
   private static final int WORTHWHILE_WHEN_FULL = 8;
 
   /**
    * The state of a partition's log.
    *
+   * @param hasHeldTtl whether the topic has a TTL and no channel, so that its messages expire a
+   *     segment at a time
    * @param diskBytes the space that a sealed segment takes, which may be compressed
    * @param copyBytesMax how much a compaction may write before it deletes the original
    */
   record Log(
       ManifestState manifest,
       long tail,
-      long openBytes,
       SegmentAges ages,
+      boolean hasHeldTtl,
       Predicate<Segment> isBeingDeleted,
       ToLongFunction<Segment> diskBytes,
-      long copyBytesMax) {}
+      long copyBytesMax) {
+    long openBytes() {
+      return ages.open().bytes();
+    }
+  }
 
   /**
    * The progress of all channels.
@@ -70,13 +85,23 @@ final class SegmentPlanner {
    * sizes.
    *
    * @param readTo all messages at or after this offset are needed
-   * @param count returns the number of needed messages in a segment below {@code readTo}
+   * @param count returns the number of needed messages in a segment
+   * @param isEstimate whether that number may be wrong
    * @param measured the sizes of the needed messages, by segment number, where already measured
    */
-  record Needs(long readTo, ToLongFunction<Segment> count, Map<Long, Usage> measured) {}
+  record Needs(
+      long readTo,
+      ToLongFunction<Segment> count,
+      Predicate<Segment> isEstimate,
+      Map<Long, Usage> measured) {}
 
-  /** The needed messages of a segment: their count, total size and largest size. */
-  record Usage(long count, long bytes, long largestBytes) {}
+  /**
+   * The needed messages of a segment, as found by reading it.
+   *
+   * @param count their number according to the channels at that time
+   * @param foundCount their exact number
+   */
+  record Usage(long count, long foundCount, long bytes, long largestBytes) {}
 
   /**
    * The settings of a partition.
@@ -147,6 +172,8 @@ final class SegmentPlanner {
     enum Kind {
       /** Ask the channels for their {@link Needs}. */
       QUERY,
+      /** Seal the open segment, because it has old finished messages among unfinished ones. */
+      SEAL,
       /** Read the segment to find its {@link Usage}. */
       MEASURE,
       /** Replace the segment with its needed messages. */
@@ -213,42 +240,145 @@ final class SegmentPlanner {
    *
    * @param expiry maps a start time and a maximum age to the time of expiry
    */
-  static LongStream deadlines(Log log, Cursors cursors, Rules rules, LongBinaryOperator expiry) {
+  static LongStream deadlines(Log log, Rules rules, LongBinaryOperator expiry) {
     SegmentAges ages = log.ages();
     long ageMillis = rules.retention().ageMillis();
+    long periodMillis = period(log, rules);
     LongStream.Builder times = LongStream.builder();
     for (Segment each : log.manifest().segments()) {
       if (!each.isOpen()) {
-        times.add(expiry.applyAsLong(ages.retainedFromMillis(each), ageMillis));
+        times.add(expiry.applyAsLong(ages.retainedFromMillis(each, ageMillis), ageMillis));
+      }
+      if (each.isCompacted()) {
+        times.add(expiry.applyAsLong(ages.compactedMillis(each), periodMillis));
       }
       if (each.isArchived() && isLocal(each)) {
         times.add(expiry.applyAsLong(ages.writtenMillis(each), rules.localAgeMillis()));
       }
     }
-    if (log.openBytes() > 0 && cursors.finishedTo() >= log.tail()) {
-      times.add(ages.nowMillis() - ages.idleMillis() + ageMillis);
+    if (log.openBytes() > 0) {
+      times.add(expiry.applyAsLong(ages.open().firstMillis(), ageMillis));
+      times.add(expiry.applyAsLong(ages.open().firstMillis(), periodMillis));
     }
     return times.build();
+  }
+
+  /**
+   * How often segments that stay in the log are sealed or compacted to meet the retention age, in
+   * milliseconds. This is the retention age, but at least a second for each segment and for each
+   * megabyte of compacted segments. An age of 0 would otherwise create a segment and rewrite all
+   * deferred messages at every check.
+   */
+  private static long period(Log log, Rules rules) {
+    List<Segment> all = log.manifest().segments();
+    long compactedBytes = bytes(all.stream().filter(Segment::isCompacted).toList());
+    long millis =
+        all.size() * PERIOD_MILLIS_PER_SEGMENT + compactedBytes / COMPACTED_BYTES_PER_MILLI;
+    return Math.max(rules.retention().ageMillis(), millis);
   }
 
   private Plan routine() {
     List<Segment> due = due();
     List<Segment> expired = due.stream().takeWhile(this::isFinished).toList();
+    List<Segment> pinned = due.subList(expired.size(), due.size());
     Stream<Segment> replaced = log.manifest().replaced().stream().filter(each -> !each.isOpen());
-    boolean isBlocking =
-        cursors.finishedTo() >= log.tail()
-            && (retention.isFull(storedBytes) || log.ages().idleMillis() >= retention.ageMillis());
-    boolean isLarge = log.openBytes() >= rules.sealAtBytes(log.manifest().sealedBytes());
-    return new Plan(
-        log.openBytes() > 0 && (isBlocking || isLarge),
-        unarchived,
-        archive.isEvicting() ? List.of() : beyondLocalRetention(),
+    long periodMillis = period(log, rules);
+    boolean seals = sealsRoutinely(periodMillis);
+    Optional<Compact> forSpace =
         retention.isFull(bytes(unfinished) + log.openBytes())
             ? compactWhenFull()
-            : inOrder(due.subList(expired.size(), due.size()), WORTHWHILE),
+            : inOrder(pinned, WORTHWHILE);
+    return new Plan(
+        seals,
+        unarchived,
+        archive.isEvicting() ? List.of() : beyondLocalRetention(),
+        forSpace
+            .or(() -> overdue(pinned, periodMillis))
+            .or(() -> seals ? Optional.empty() : sealIfAnyFinished(periodMillis)),
         Stream.concat(expired.stream(), replaced).toList(),
         dropTo(),
         List.of());
+  }
+
+  private boolean sealsRoutinely(long periodMillis) {
+    if (log.ages().endsInFuture()) {
+      return true;
+    } else if (log.openBytes() == 0) {
+      return false;
+    }
+    long finishedTo = cursors.finishedTo();
+    return log.openBytes() >= rules.sealAtBytes(log.manifest().sealedBytes())
+        || (finishedTo >= log.tail() && retention.isFull(storedBytes))
+        || (finishedTo > open().baseOffset() && isOpenFor(retention.ageMillis()))
+        || (log.hasHeldTtl() && isOpenFor(periodMillis));
+  }
+
+  private Segment open() {
+    return log.manifest().openSegment().closedAt(log.tail(), log.ages().open());
+  }
+
+  private boolean isOpenFor(long millis) {
+    return log.openBytes() > 0 && log.ages().hasPassed(log.ages().open().firstMillis(), millis);
+  }
+
+  /** Leaves the segment open if all of its messages are needed, so that a backlog adds no files. */
+  private Optional<Compact> sealIfAnyFinished(long periodMillis) {
+    if (!isOpenFor(periodMillis)) {
+      return Optional.empty();
+    }
+    Needs needs = cursors.needs().orElse(null);
+    return needs == null || mayHaveFinished(open(), needs)
+        ? Optional.of(new Compact(needs == null ? Compact.Kind.QUERY : Compact.Kind.SEAL, open()))
+        : Optional.empty();
+  }
+
+  /**
+   * Picks a segment that still has finished messages although it has outlived the retention age.
+   */
+  private Optional<Compact> overdue(List<Segment> segments, long periodMillis) {
+    SegmentAges ages = log.ages();
+    return segments.stream()
+        .filter(each -> ages.isOlder(each, retention.ageMillis()))
+        .filter(
+            each -> !each.isCompacted() || ages.hasPassed(ages.compactedMillis(each), periodMillis))
+        .flatMap(each -> removeFinished(each).stream())
+        .findFirst();
+  }
+
+  private Optional<Compact> removeFinished(Segment segment) {
+    if (cursors.needs().isEmpty()) {
+      return Optional.of(new Compact(Compact.Kind.QUERY, segment));
+    }
+    Needs needs = cursors.needs().get();
+    if (!mayCompact(segment, needs.readTo()) || !mayHaveFinished(segment, needs)) {
+      return Optional.empty();
+    } else if (!needs.isEstimate().test(segment) && segment.bytes() <= log.copyBytesMax()) {
+      return Optional.of(new Compact(Compact.Kind.REWRITE, segment));
+    }
+    Usage usage = needs.measured().get(segment.number());
+    if (usage == null || usage.count() != needs.count().applyAsLong(segment)) {
+      return Optional.of(new Compact(Compact.Kind.MEASURE, segment));
+    }
+    return usage.foundCount() < segment.readableCount() && usage.bytes() <= log.copyBytesMax()
+        ? Optional.of(new Compact(Compact.Kind.REWRITE, segment))
+        : Optional.empty();
+  }
+
+  private static boolean mayHaveFinished(Segment segment, Needs needs) {
+    return needs.readTo() > segment.baseOffset()
+        && (needs.count().applyAsLong(segment) < segment.readableCount()
+            || needs.isEstimate().test(segment));
+  }
+
+  /**
+   * Whether the channels can list the needed messages of a segment. They need every unread offset,
+   * so its unread part must have no gaps.
+   */
+  static boolean mayCompact(Segment segment, long readTo) {
+    return readTo >= segment.endOffset()
+        || (readTo > segment.baseOffset()
+            && readTo >= segment.completeFrom()
+            && segment.readableCount() == segment.messageCount());
   }
 
   /**
@@ -265,8 +395,9 @@ final class SegmentPlanner {
           log.ages().isOlder(each, retention.ageMillis())
               || (retention.bytesMax() > 0 && bytes >= retention.bytesMax())
               || retention.isFull(bytes)
-              || each.endOffset() <= log.manifest().droppedTo();
-      if (!isDue && !each.isCompacted()) {
+              || each.endOffset() <= log.manifest().droppedTo()
+              || (each.isCompacted() && !log.ages().awaitsUndo(each, retention.ageMillis()));
+      if (!isDue) {
         break;
       }
       due.add(each);
@@ -415,8 +546,9 @@ final class SegmentPlanner {
 
   /**
    * Picks the next compaction. Segments that are already compacted are considered one by one.
-   * Uncompacted segments are rewritten oldest first, so that the replayable history has no gaps. An
-   * old segment may thus be rewritten only because a newer one would free enough space.
+   * Uncompacted segments are rewritten oldest first, so that the replayable history stays as long
+   * as possible. An old segment may thus be rewritten only because a newer one would free enough
+   * space.
    */
   private Optional<Compact> inOrder(List<Segment> segments, int freedOneIn) {
     List<Segment> complete = segments.stream().filter(each -> !each.isCompacted()).toList();
@@ -426,7 +558,6 @@ final class SegmentPlanner {
 
   private Optional<Compact> anyOf(List<Segment> segments, int freedOneIn) {
     return segments.stream()
-        .filter(each -> each.bytes() > 0 || !followsComplete(log.manifest(), each))
         .flatMap(each -> firstOf(List.of(each), freedOneIn).stream())
         .findFirst();
   }
@@ -475,16 +606,6 @@ final class SegmentPlanner {
     }
     long since = usage.count() - count;
     return new Bounds(Math.max(0, usage.bytes() - since * usage.largestBytes()), since == 0);
-  }
-
-  /**
-   * Whether any older segment is uncompacted. If so, a rewrite must leave a compacted segment
-   * behind, even an empty one, to mark where the replayable history starts.
-   */
-  static boolean followsComplete(ManifestState manifest, Segment segment) {
-    return manifest.segments().stream()
-        .takeWhile(each -> each.baseOffset() < segment.baseOffset())
-        .anyMatch(each -> !each.isCompacted());
   }
 
   private List<Segment> sealed() {

@@ -28,6 +28,7 @@ import io.herald.broker.api.PartitionProtocol.Delete;
 import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.PartitionProtocol.HandOff;
 import io.herald.broker.api.PartitionProtocol.KeepAlive;
+import io.herald.broker.api.PartitionProtocol.KeepDiscarded;
 import io.herald.broker.api.PartitionProtocol.Passivate;
 import io.herald.broker.api.PartitionProtocol.Read;
 import io.herald.broker.api.PartitionProtocol.Subscribe;
@@ -328,6 +329,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       channels.deserted(deserted.channel());
     } else if (command instanceof ChannelInUse inUse) {
       channels.inUse(inUse.channel());
+    } else if (command instanceof KeepDiscarded keep) {
+      log.cleaner().keepDiscarded(keep.from(), keep.stored());
     } else if (command instanceof Ask ask) {
       requests.handle(ask);
     } else if (command instanceof Resumed resumed) {

@@ -109,7 +109,7 @@ class LedgerDeferralTest extends LedgerFixture {
     ledger.requeue(1, 0, 9, wrong);
 
     ledger = new ChannelLedger(limits, flushed(CursorState.startingAt(0)), new Random(1));
-    ledger.limitDelays(3_600_000, NOW);
+    ledger.trustClock(true, NOW);
     consumer(1, 10);
     delivered.clear();
     ledger.offer(4, 2, all, NOW, NOW, sink);

@@ -20,6 +20,7 @@ import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.persistence.partition.SegmentTimes;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.testkit.Await;
@@ -175,14 +176,15 @@ class HistoryReaderTest {
 
   private static ReadReply.Stored evicted() {
     ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true, 1);
-    Segment segment = new Segment(1, 0, EVENTS, 1, 1, OffsetIndex.EMPTY, 0, copy);
+    Segment segment =
+        new Segment(1, 0, EVENTS, 1, SegmentTimes.NONE, OffsetIndex.EMPTY, 0, 0, copy);
     return new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> segment, null);
   }
 
   @Test
   void aSegmentWithAHugeEventIsReadByOneStreamAtATime() throws Exception {
     OffsetIndex index = OffsetIndex.EMPTY.with(0, 1).with(10, 2).with(1_000_010, 3);
-    Segment segment = new Segment(0, 0, 1_000_020, 35_000_000, 1, index, 0);
+    Segment segment = new Segment(0, 0, 1_000_020, 35_000_000, SegmentTimes.NONE, index);
     ReadMemory memory = new ReadMemory(budget);
     ReadMemory.Permit first =
         result(

@@ -2,8 +2,10 @@ package io.herald.broker.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentTimes;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -12,9 +14,18 @@ class LogExtentGapsTest {
   private final LogExtent extent =
       new LogExtent(
           List.of(
-              new Segment(-1, 0, 1000, 90, 1, OffsetIndex.EMPTY, 3),
-              new Segment(5, 1000, 1010, 300, 1, OffsetIndex.EMPTY),
-              new Segment(6, 9000, 9002, 60, 0, OffsetIndex.EMPTY)));
+              new Segment(
+                  -1,
+                  0,
+                  1000,
+                  90,
+                  SegmentTimes.NONE,
+                  OffsetIndex.EMPTY,
+                  3,
+                  1000,
+                  ArchivedCopy.NONE),
+              new Segment(5, 1000, 1010, 300, SegmentTimes.NONE, OffsetIndex.EMPTY),
+              new Segment(6, 9000, 9002, 60, SegmentTimes.NONE, OffsetIndex.EMPTY)));
 
   @Test
   void onlyStoredMessagesAreCounted() {

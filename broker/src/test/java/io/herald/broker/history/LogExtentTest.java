@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.within;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.persistence.partition.SegmentTimes;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageFrame;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -42,13 +44,16 @@ class LogExtentTest {
       int batches = random.nextInt(60);
       for (int n = 1; n <= batches; n++) {
         int count = 1 + random.nextInt(50);
-        int size = 1 + random.nextInt(random.nextInt(10) == 0 ? BATCH_BYTES_MAX : 30_000);
+        int size =
+            MessageFrame.HEADER_BYTES
+                + random.nextInt(random.nextInt(10) == 0 ? BATCH_BYTES_MAX : 30_000);
         bytesBefore.put(offset, total);
         state = state.apply(appended(offset, count, size), n);
         offset += count;
         total += size;
       }
-      segments.add(new Segment(number, base, offset, state.bytes(), 1, state.index()));
+      segments.add(
+          new Segment(number, base, offset, state.bytes(), SegmentTimes.NONE, state.index()));
     }
     bytesBefore.put(offset, total);
     LogExtent extent = new LogExtent(segments);

@@ -10,8 +10,10 @@ import io.herald.broker.partition.SegmentPlanner.Compact;
 import io.herald.broker.partition.SegmentPlanner.Cursors;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Usage;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentTimes;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,11 +23,14 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the planner on logs with random message sizes, whose messages are finished at random. */
 class CompactionPlanTest {
+  private static final Retention TOO_LARGE = new Retention(1_000, 1, new Limit("", 0, false));
   private static final Retention EXPIRED = new Retention(0, 0, new Limit("", 0, false));
-  private static final Retention FULL = new Retention(0, 0, new Limit("", 1, false));
+  private static final Retention FULL = new Retention(1_000, 0, new Limit("", 1, false));
 
   private final Map<Long, Usage> measured = new HashMap<>();
   private final List<Segment> log = new ArrayList<>();
@@ -35,6 +40,8 @@ class CompactionPlanTest {
   private long writtenBytes;
   private long copiedBytes;
   private long copyBytesMax = Long.MAX_VALUE;
+  private long now = 1;
+  private boolean isEstimate;
   private int measurements;
 
   @Test
@@ -50,7 +57,7 @@ class CompactionPlanTest {
         long threshold = random.nextInt(20) == 0 ? 1L << random.nextInt(17) : Long.MAX_VALUE;
         sizes.removeIf(size -> size >= threshold || random.nextInt(100) == 0);
       }
-      settle(EXPIRED);
+      settle(TOO_LARGE);
       long needed = log.stream().mapToLong(each -> usage(each).bytes()).sum();
       assertThat(log.stream().mapToLong(Segment::bytes).sum()).isLessThanOrEqualTo(2 * needed);
     }
@@ -61,10 +68,31 @@ class CompactionPlanTest {
   void aFullPartitionIsCompactedEvenForASmallGain() {
     append(1_000, 1_000, 1_000);
     append(1_000).clear();
-    settle(EXPIRED);
+    settle(TOO_LARGE);
     assertThat(log).hasSize(2);
     settle(FULL);
     assertThat(log).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anOldSegmentLosesEvenOneFinishedMessageButIsNotCopiedAtEveryCheck(boolean isCountEstimated) {
+    isEstimate = isCountEstimated;
+    List<Long> sizes = append(LongStream.generate(() -> 1_000_000).limit(100).toArray());
+    settle(EXPIRED);
+    assertThat(copiedBytes).as("everything is needed").isZero();
+
+    sizes.remove(0);
+    settle(EXPIRED);
+    assertThat(log.get(0).messageCount()).isEqualTo(99);
+
+    sizes.remove(0);
+    now += 99_000;
+    settle(EXPIRED);
+    assertThat(log.get(0).messageCount()).isEqualTo(99);
+    now += 1_000;
+    settle(EXPIRED);
+    assertThat(log.get(0).messageCount()).isEqualTo(98);
   }
 
   @Test
@@ -80,7 +108,7 @@ class CompactionPlanTest {
     List<Long> sizes = append(LongStream.generate(() -> 50).limit(100).toArray());
     while (sizes.size() > 51) {
       sizes.remove(0);
-      settle(EXPIRED);
+      settle(TOO_LARGE);
     }
     assertThat(measurements).isEqualTo(1);
   }
@@ -88,7 +116,9 @@ class CompactionPlanTest {
   private List<Long> append(long... sizes) {
     List<Long> needed = new ArrayList<>(LongStream.of(sizes).boxed().toList());
     long bytes = LongStream.of(sizes).sum();
-    log.add(new Segment(++lastNumber, tail, tail + sizes.length, bytes, 0, OffsetIndex.EMPTY));
+    log.add(
+        new Segment(
+            ++lastNumber, tail, tail + sizes.length, bytes, SegmentTimes.NONE, OffsetIndex.EMPTY));
     neededSizes.put(lastNumber, needed);
     tail += sizes.length;
     writtenBytes += bytes;
@@ -98,16 +128,16 @@ class CompactionPlanTest {
   private Usage usage(Segment segment) {
     LongSummaryStatistics sizes =
         neededSizes.get(segment.number()).stream().mapToLong(size -> size).summaryStatistics();
-    return new Usage(sizes.getCount(), sizes.getSum(), sizes.getMax());
+    return new Usage(sizes.getCount(), sizes.getCount(), sizes.getSum(), sizes.getMax());
   }
 
   private void settle(Retention retention) {
     for (int steps = 0; ; steps++) {
       assertThat(steps).as("steps").isLessThan(1_000);
-      var needs = new Needs(tail, each -> usage(each).count(), measured);
+      var needs = new Needs(tail, each -> usage(each).count(), each -> isEstimate, measured);
       Optional<Compact> step =
           SegmentPlanner.plan(
-                  Plans.log(Plans.manifest(log), tail, 0, 1, copyBytesMax),
+                  Plans.log(Plans.manifest(log), tail, 0, now, copyBytesMax),
                   new Cursors(0, Optional.of(needs)),
                   Plans.rules(retention, 1),
                   DiskPressure.NONE,
@@ -143,9 +173,11 @@ class CompactionPlanTest {
               old.baseOffset(),
               old.endOffset(),
               usage.bytes(),
-              0,
+              new SegmentTimes(0, 0, 0, now),
               OffsetIndex.EMPTY,
-              usage.count()));
+              usage.count(),
+              old.endOffset(),
+              ArchivedCopy.NONE));
       copiedBytes += usage.bytes();
     }
   }

@@ -409,17 +409,19 @@ public final class PartitionWorld implements AutoCloseable {
     Await.until(
         "all sealed segments are evicted",
         TIMEOUT,
-        () -> {
-          var extent = new CompletableFuture<LogExtent>();
-          PartitionRequest read =
-              (access, replyTo) -> {
-                extent.complete(access.extent());
-                replyTo.answer(Applied.INSTANCE);
-              };
-          assertThat(ask(read)).isInstanceOf(PartitionReply.Answered.class);
-          return extent.join().segments().stream().filter(each -> !each.isEvicted()).toList();
-        },
+        () -> extent().segments().stream().filter(each -> !each.isEvicted()).toList(),
         local -> local.size() <= 1);
+  }
+
+  LogExtent extent() {
+    var extent = new CompletableFuture<LogExtent>();
+    PartitionRequest read =
+        (access, replyTo) -> {
+          extent.complete(access.extent());
+          replyTo.answer(Applied.INSTANCE);
+        };
+    assertThat(ask(read)).isInstanceOf(PartitionReply.Answered.class);
+    return extent.join();
   }
 
   /** Opens a channel and waits until it is stored. */

@@ -10,8 +10,10 @@ import io.herald.broker.partition.SegmentPlanner.Plan;
 import io.herald.broker.partition.SegmentPlanner.Rules;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentState;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -37,8 +39,10 @@ final class Plans {
   }
 
   static Log log(ManifestState manifest, long tail, long openBytes, long now, long copyBytesMax) {
-    var ages = new SegmentAges(manifest, 0, now, 0, age -> true);
-    return new Log(manifest, tail, openBytes, ages, each -> false, Segment::bytes, copyBytesMax);
+    var open =
+        new SegmentState(tail, openBytes, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, now, now, 0);
+    var ages = new SegmentAges(manifest, open, 0, now, age -> true);
+    return new Log(manifest, tail, ages, false, each -> false, Segment::bytes, copyBytesMax);
   }
 
   static Rules rules(Retention retention, long segmentBytes) {

@@ -137,7 +137,7 @@ class RetentionModelTest {
     long next = manifest.nextSegment();
     manifest =
         manifest
-            .apply(new SegmentSealed(tail, openBytes, now, OffsetIndex.EMPTY))
+            .apply(new SegmentSealed(tail, openBytes, now, 0, OffsetIndex.EMPTY))
             .apply(new SegmentOpened(next, tail));
     openBytes = 0;
   }
@@ -195,7 +195,9 @@ class RetentionModelTest {
   private void checkNothingStaysForNothing() {
     Segment first = manifest.segments().get(0);
     if (!first.isOpen() && first.endOffset() <= finishedTo()) {
-      assertThat(now).as("age of %s", first).isLessThan(first.sealedAtMillis() + rule.ageMillis());
+      assertThat(now)
+          .as("age of %s", first)
+          .isLessThan(first.times().writtenMillis() + rule.ageMillis());
       assertThat(rule.bytesMax() > 0 && bytes() >= rule.bytesMax()).as("in the way").isFalse();
       assertThat(rule.limit().bytes() > 0 && bytes() >= rule.limit().bytes()).isFalse();
     }

@@ -9,6 +9,7 @@ import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentTimes;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -19,8 +20,8 @@ class RetentionTest {
       new ManifestState(
           0,
           List.of(
-              new Segment(1, 0, 100, 1000, 10, OffsetIndex.EMPTY),
-              new Segment(2, 100, 200, 500, 20, OffsetIndex.EMPTY),
+              new Segment(1, 0, 100, 1000, SegmentTimes.NONE.sealed(10, 0), OffsetIndex.EMPTY),
+              new Segment(2, 100, 200, 500, SegmentTimes.NONE.sealed(20, 0), OffsetIndex.EMPTY),
               Segment.open(3, 200)),
           Map.of(),
           -1,

@@ -18,6 +18,7 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentTimes;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -195,9 +196,10 @@ class SegmentPlannerTest {
           base,
           tail,
           (long) count * BYTES,
-          number,
+          SegmentTimes.NONE.sealed(number, 0),
           OffsetIndex.EMPTY,
           isCompacted ? count : 0,
+          isCompacted ? tail : base,
           place == Place.EVICTED ? copy.evicted() : copy);
     }
 
@@ -281,7 +283,7 @@ class SegmentPlannerTest {
       }
       if (plan.seals()) {
         long next = manifest.nextSegment();
-        apply(new ManifestEvent.SegmentSealed(tail, openBytes(), 10, OffsetIndex.EMPTY));
+        apply(new ManifestEvent.SegmentSealed(tail, openBytes(), 10, 0, OffsetIndex.EMPTY));
         apply(new ManifestEvent.SegmentOpened(next, tail));
       }
       if (plan.compact().isPresent()) {
@@ -294,8 +296,9 @@ class SegmentPlannerTest {
     }
 
     private void compact(DiskPressure pressure) {
-      BitSet listed = unfinished.get(0, readTo); // channels list only what they have read
-      var needs = new Needs(readTo, each -> within(listed, each).cardinality(), measured);
+      var needs =
+          new Needs(
+              readTo, each -> within(unfinished, each).cardinality(), each -> false, measured);
       Compact step = plan(pressure, Optional.of(needs)).compact().orElse(null);
       if (step == null || (step.segment().isEvicted() && health != Health.HEALTHY)) {
         return;
@@ -304,7 +307,7 @@ class SegmentPlannerTest {
       BitSet kept = within(unfinished, old);
       long count = kept.cardinality();
       if (step.kind() == Compact.Kind.MEASURE) {
-        Usage earlier = measured.put(old.number(), new Usage(count, count * BYTES, BYTES));
+        Usage earlier = measured.put(old.number(), new Usage(count, count, count * BYTES, BYTES));
         require(earlier == null, "measures a segment twice");
         compact(pressure);
         return;
@@ -314,17 +317,17 @@ class SegmentPlannerTest {
       onDisk.andNot(within(onDisk, old));
       inArchive.andNot(within(inArchive, old));
       onDisk.or(kept);
-      boolean isGone = count == 0 && !SegmentPlanner.followsComplete(manifest, old);
       lastNumber++;
       apply(
           new ManifestEvent.SegmentsCarriedOver(
               old.baseOffset(),
               old.endOffset(),
-              isGone ? 0 : -lastNumber,
+              count == 0 ? 0 : -lastNumber,
               count * BYTES,
-              old.sealedAtMillis(),
+              1_000,
               OffsetIndex.EMPTY,
-              count));
+              count,
+              kept.previousClearBit((int) old.endOffset() - 1) + 1L));
       apply(new ManifestEvent.SegmentDeleted(old.number()));
     }
 
@@ -336,12 +339,7 @@ class SegmentPlannerTest {
       BitSet stored = (BitSet) onDisk.clone();
       stored.or(inArchive);
       require(unfinished.stream().allMatch(stored::get), "an unfinished message has no copy");
-      long historyFrom = manifest.segments().get(0).baseOffset();
-      boolean isAfterCompacted = false;
-      for (Segment each : manifest.segments()) {
-        historyFrom = isAfterCompacted ? each.baseOffset() : historyFrom;
-        isAfterCompacted = each.isCompacted();
-      }
+      long historyFrom = Plans.log(manifest, tail, 0, 1_000, 0).ages().historyFrom(0, 0);
       require(stored.nextClearBit((int) historyFrom) == tail, "history has a gap");
     }
 

@@ -105,7 +105,7 @@ final class StoredPartition {
     long end = tail();
     KeyLog keys = keys(nowMillis);
     long bytes = segment.bytes();
-    persist(new ManifestEvent.SegmentSealed(end, bytes, nowMillis, segment.index()));
+    persist(new ManifestEvent.SegmentSealed(end, bytes, nowMillis, 0, segment.index()));
     persist(new ManifestEvent.SegmentOpened(manifest.nextSegment(), end));
     persist(new ManifestEvent.PublishKeysKept(keys));
     newSegment();

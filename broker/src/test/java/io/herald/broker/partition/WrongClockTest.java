@@ -159,6 +159,18 @@ class WrongClockTest {
   }
 
   @Test
+  void frequentRestartsDoNotProlongTheSuspensionOfExpiry() {
+    restart(YEAR);
+    for (int restarts = 0; restarts < 3; restarts++) {
+      pass(Duration.ofMinutes(19));
+      restart(YEAR);
+    }
+    assertThat(NodeClock.mayExpire(AGE.toMillis())).isFalse();
+    pass(Duration.ofMinutes(3));
+    assertThat(NodeClock.mayExpire(AGE.toMillis())).isTrue();
+  }
+
+  @Test
   void aChannelThatIsUnusedSinceNextYearIsMarkedAgain() {
     unusedSince = unusedSince.plus(YEAR);
     configure("5h");
@@ -198,7 +210,7 @@ class WrongClockTest {
     startPartition();
     pass(Duration.ofMinutes(2));
     world.expectAppended(world.append(NodeClock.millis() + LONG, List.of("deferred")));
-    restart(Duration.ZERO); // the clock is not trusted, so the file stays stale
+    restart(Duration.ZERO); // the clock is still not trusted
     assertOnlyNewMessagesAreDelivered();
   }
 

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -61,7 +62,7 @@ public final class NodeClock {
    */
   private static final long SAMPLE_DURATION_MAX = Duration.ofMillis(1).toNanos() / 10;
 
-  private static final int FILE_BYTES = 2 * Long.BYTES;
+  private static final int FILE_BYTES = 4 * Long.BYTES;
 
   private static volatile NodeClock node = new NodeClock(NodeClock::systemNanos, System::nanoTime);
 
@@ -73,6 +74,7 @@ public final class NodeClock {
   private volatile long steadySince; // monotonic time since which the clock has run steadily
   private volatile boolean wasDoubted;
   private volatile int steps;
+  private volatile Saved trusted = Saved.NONE; // the last time that was saved while it was trusted
   private boolean lacksDowntime; // set from the saved time at startup; guarded by "this"
 
   /**
@@ -84,6 +86,11 @@ public final class NodeClock {
 
   /** A jump of the system clock that is still being ignored. {@code since} is a monotonic time. */
   private record Jump(long nanos, long since) {}
+
+  /** A time of this clock, and how long the clock had run steadily by then. */
+  private record Saved(long nanos, long steadyNanos) {
+    static final Saved NONE = new Saved(0, 0);
+  }
 
   /** Both clocks are in nanoseconds. {@code system} counts from 1970, and may jump. */
   public NodeClock(LongSupplier system, LongSupplier monotonic) {
@@ -181,7 +188,9 @@ public final class NodeClock {
     try {
       ByteBuffer saved = ByteBuffer.wrap(Files.readAllBytes(file));
       if (saved.remaining() == FILE_BYTES && saved.getLong(0) > 0) {
-        node.resume(saved.getLong(), saved.getLong());
+        node.resume(
+            new Saved(saved.getLong(), saved.getLong()),
+            new Saved(saved.getLong(), saved.getLong()));
       }
     } catch (IOException missing) {
       // Without a stored time, the clock counts as reliable only since this startup.
@@ -189,18 +198,23 @@ public final class NodeClock {
   }
 
   /**
-   * Stores the current time if the clock is trusted, without fsync. Call this every few seconds.
+   * Stores the last trusted time and the current time, without fsync. Call this every few seconds.
    */
   public static void save(Path file) {
-    long now = nanos();
-    if (isTrusted()) {
-      byte[] saved =
-          ByteBuffer.allocate(FILE_BYTES).putLong(now).putLong(node.steadyNanos()).array();
-      try {
-        Files.write(file, saved, CREATE, WRITE);
-      } catch (IOException failure) {
-        // The next startup sees a longer downtime, which only delays expiry.
-      }
+    Saved latest = new Saved(nanos(), node.steadyNanos());
+    if (node.jump != null) {
+      return;
+    } else if (isTrusted()) {
+      node.trusted = latest;
+    }
+    ByteBuffer bytes = ByteBuffer.allocate(FILE_BYTES);
+    for (Saved each : List.of(node.trusted, latest)) {
+      bytes.putLong(each.nanos()).putLong(each.steadyNanos());
+    }
+    try {
+      Files.write(file, bytes.array(), CREATE, WRITE);
+    } catch (IOException failure) {
+      // The next startup sees a longer downtime, which only delays expiry.
     }
   }
 
@@ -209,14 +223,20 @@ public final class NodeClock {
     return now.getEpochSecond() * 1_000_000_000 + now.getNano();
   }
 
-  private synchronized void resume(long savedNanos, long savedSteadyNanos) {
-    long downtime = now() - savedNanos;
+  private synchronized void resume(Saved saved, Saved latest) {
+    trusted = saved;
+    long downtime = now() - saved.nanos();
+    long pause = now() - latest.nanos();
     long read = monotonic.getAsLong();
     if (downtime < -SET_BACK_MAX) {
-      last.set(new Sample(savedNanos, read, false));
+      last.set(new Sample(saved.nanos(), read, false));
       steadySince = read;
       lacksDowntime = true;
       onJump(downtime, read);
+    } else if (downtime > ERROR_MAX.toNanos() && pause >= 0 && pause <= ERROR_MAX.toNanos()) {
+      // Continue the suspension of expiry, or a node that restarts every hour would never end it.
+      beginDoubt();
+      steadySince = read - latest.steadyNanos() - pause;
     } else if (downtime > ERROR_MAX.toNanos()) {
       // The saved time is far behind the system clock. Use the system clock anyway, because
       // continuing from a stale saved time would backdate new messages.
@@ -227,7 +247,7 @@ public final class NodeClock {
                   + " are suspended for up to an hour")
               .formatted(text(downtime)));
     } else {
-      long steady = Math.min(savedSteadyNanos, TRUSTED_AFTER) + Math.max(0, downtime);
+      long steady = Math.min(saved.steadyNanos(), TRUSTED_AFTER) + Math.max(0, downtime);
       steadySince = read - Math.max(steady, steadyNanos());
     }
   }

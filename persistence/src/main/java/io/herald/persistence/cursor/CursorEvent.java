@@ -197,12 +197,22 @@ public sealed interface CursorEvent {
    */
   record CursorSeeked(long offset, long replayedTo, boolean isRewind) implements CursorEvent {}
 
-  /** The number of REQ commands and of timeouts since the channel was created. */
-  record Counters(long requeued, long timedOut) {
-    public static final Counters ZERO = new Counters(0, 0);
+  /**
+   * Values that only grow during the life of a channel.
+   *
+   * @param requeued the number of REQ commands
+   * @param timedOut the number of timeouts
+   * @param longestDelayMillis the longest delay of any deferred publish or REQ. It tells a long
+   *     delay from a wrong clock, whatever today's limits are
+   */
+  record Counters(long requeued, long timedOut, long longestDelayMillis) {
+    public static final Counters ZERO = new Counters(0, 0, 0);
 
     Counters max(Counters other) {
-      return new Counters(Math.max(requeued, other.requeued), Math.max(timedOut, other.timedOut));
+      return new Counters(
+          Math.max(requeued, other.requeued),
+          Math.max(timedOut, other.timedOut),
+          Math.max(longestDelayMillis, other.longestDelayMillis));
     }
   }
 }

@@ -21,7 +21,7 @@ import java.util.List;
  * @param retired messages that count as finished although no client finished them
  * @param replayedTo messages below this offset are replayed, or older than the channel; their age
  *     does not reflect delivery latency
- * @param counters the requeue and timeout counts for {@code /stats}
+ * @param counters the requeue and timeout counts for {@code /stats}, and the longest delay
  * @param parked messages that were published as deferred and have been read, but are not tracked
  *     individually; sorted by offset. They are unfinished, but are included in {@code acked} to
  *     avoid fragmenting it

@@ -76,14 +76,22 @@ public record DeferredSpan(
     return new DeferredSpan(first, last, dueMillis, dueOffset, lastDueMillis, share, true, left);
   }
 
-  /** The parts of spans in {@code [start, end)}. */
+  /** The parts of spans in {@code [start, end)}. The spans must be sorted and must not overlap. */
   public static List<DeferredSpan> within(List<DeferredSpan> spans, long start, long end) {
-    return spans.isEmpty()
-        ? spans
-        : spans.stream()
-            .filter(span -> span.from < end && span.to > start && start < end)
-            .map(span -> span.within(start, end))
-            .toList();
+    int low = 0;
+    int high = spans.size();
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      if (spans.get(middle).to <= start) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return spans.subList(low, spans.size()).stream()
+        .takeWhile(span -> span.from < end && start < end)
+        .map(span -> span.within(start, end))
+        .toList();
   }
 
   public static long count(List<DeferredSpan> spans) {

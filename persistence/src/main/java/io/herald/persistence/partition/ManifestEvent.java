@@ -18,8 +18,11 @@ public sealed interface ManifestEvent {
   /** Messages starting at {@code baseOffset} go to a new segment; no other segment is open. */
   record SegmentOpened(long segment, long baseOffset) implements ManifestEvent {}
 
-  /** The open segment ends at {@code endOffset} and never changes again. */
-  record SegmentSealed(long endOffset, long bytes, long sealedAtMillis, OffsetIndex index)
+  /**
+   * The open segment ends at {@code endOffset} and never changes again; see {@link SegmentTimes}.
+   */
+  record SegmentSealed(
+      long endOffset, long bytes, long writtenMillis, long lastDueMillis, OffsetIndex index)
       implements ManifestEvent {}
 
   /** Replaces the stored deduplication keys with the unexpired keys of all sealed segments. */
@@ -38,16 +41,23 @@ public sealed interface ManifestEvent {
    * begins with such an event.
    *
    * @param count number of messages in the new segment
+   * @param completeFrom the new segment has every message from this offset on
    */
   record SegmentsCarriedOver(
       long baseOffset,
       long endOffset,
       long segment,
       long bytes,
-      long sealedAtMillis,
+      long compactedMillis,
       OffsetIndex index,
-      long count)
-      implements ManifestEvent {}
+      long count,
+      long completeFrom)
+      implements ManifestEvent {
+    /** Removes the segments in a range of offsets, and replaces them with nothing. */
+    public static SegmentsCarriedOver removal(long baseOffset, long endOffset) {
+      return new SegmentsCarriedOver(baseOffset, endOffset, 0, 0, 0, OffsetIndex.EMPTY, 0, 0);
+    }
+  }
 
   /**
    * A sealed segment was uploaded to the archive and verified. Has no effect if the segment has
@@ -84,6 +94,14 @@ public sealed interface ManifestEvent {
    * not, and their segments are deleted.
    */
   record MessagesDropped(long upTo) implements ManifestEvent {}
+
+  /**
+   * An administrator discards unfinished messages, the oldest of which is at or after {@code from}.
+   * The retention age of the segments from there on restarts, so that a rewind can undo a mistake.
+   *
+   * @param atMillis in epoch milliseconds
+   */
+  record MessagesDiscarded(long from, long atMillis) implements ManifestEvent {}
 
   /**
    * A channel starts reading at {@code startOffset}.

@@ -190,6 +190,9 @@ public record ManifestState(
     if (event instanceof SegmentsCarriedOver carried) {
       return carriedOver(carried);
     }
+    if (event instanceof ManifestEvent.MessagesDiscarded discarded) {
+      return withSegments(discarded(discarded));
+    }
     return applyToArchivedCopy(event);
   }
 
@@ -244,12 +247,20 @@ public record ManifestState(
             open.baseOffset(),
             event.endOffset(),
             event.bytes(),
-            event.sealedAtMillis(),
+            open.times().sealed(event.writtenMillis(), event.lastDueMillis()),
             event.index()));
     int old = changed.size() - 1 - FULLY_INDEXED_SEGMENTS;
     if (old >= 0) {
       changed.set(old, changed.get(old).withCoarseIndex(COARSE_INDEX_BYTES));
     }
+    return changed;
+  }
+
+  private List<Segment> discarded(ManifestEvent.MessagesDiscarded event) {
+    List<Segment> changed = new ArrayList<>(segments);
+    changed
+        .subList(positionFor(event.from()), changed.size())
+        .replaceAll(each -> each.with(each.times().discarded(event.atMillis())));
     return changed;
   }
 
@@ -277,7 +288,10 @@ public record ManifestState(
   private ManifestState carryOverStarted(long target) {
     List<Segment> gone = new ArrayList<>();
     for (Segment each : replaced) {
-      gone.add(each.isOpen() ? new Segment(each.number(), 0, 0, 0, 0, OffsetIndex.EMPTY) : each);
+      gone.add(
+          each.isOpen()
+              ? new Segment(each.number(), 0, 0, 0, SegmentTimes.NONE, OffsetIndex.EMPTY)
+              : each);
     }
     if (target != 0) {
       gone.add(Segment.open(target, 0));
@@ -306,9 +320,11 @@ public record ManifestState(
               event.baseOffset(),
               event.endOffset(),
               event.bytes(),
-              event.sealedAtMillis(),
+              segmentFor(event.baseOffset()).times().compacted(event.compactedMillis()),
               event.index(),
-              event.count()));
+              event.count(),
+              event.completeFrom(),
+              ArchivedCopy.NONE));
     }
     return withSegments(changed, gone);
   }

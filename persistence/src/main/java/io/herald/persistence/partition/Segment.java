@@ -8,9 +8,10 @@ package io.herald.persistence.partition;
  * @param baseOffset the offset of its first message
  * @param endOffset the offset after its last message; {@link Long#MAX_VALUE} while it is open
  * @param bytes total size of its frames; 0 while it is open
- * @param sealedAtMillis when it was sealed, in epoch milliseconds; 0 while it is open
  * @param index the sparse offset index; empty while it is open
  * @param carriedCount the number of messages if the segment is compacted; otherwise 0
+ * @param completeFrom it has every message from this offset on; above {@code baseOffset} only if it
+ *     is compacted
  * @param archived its copy in the archive; {@link ArchivedCopy#NONE} if there is none
  */
 public record Segment(
@@ -18,29 +19,11 @@ public record Segment(
     long baseOffset,
     long endOffset,
     long bytes,
-    long sealedAtMillis,
+    SegmentTimes times,
     OffsetIndex index,
     long carriedCount,
+    long completeFrom,
     ArchivedCopy archived) {
-
-  public Segment(
-      long number,
-      long baseOffset,
-      long endOffset,
-      long bytes,
-      long sealedAtMillis,
-      OffsetIndex index,
-      long carriedCount) {
-    this(
-        number,
-        baseOffset,
-        endOffset,
-        bytes,
-        sealedAtMillis,
-        index,
-        carriedCount,
-        ArchivedCopy.NONE);
-  }
 
   /** An uncompacted segment, which contains every message in its range. */
   public Segment(
@@ -48,20 +31,30 @@ public record Segment(
       long baseOffset,
       long endOffset,
       long bytes,
-      long sealedAtMillis,
+      SegmentTimes times,
       OffsetIndex index) {
-    this(number, baseOffset, endOffset, bytes, sealedAtMillis, index, 0);
+    this(number, baseOffset, endOffset, bytes, times, index, 0, baseOffset, ArchivedCopy.NONE);
   }
 
   public static Segment open(long number, long baseOffset) {
-    return new Segment(number, baseOffset, Long.MAX_VALUE, 0, 0, OffsetIndex.EMPTY);
+    return new Segment(number, baseOffset, Long.MAX_VALUE, 0, SegmentTimes.NONE, OffsetIndex.EMPTY);
+  }
+
+  /** This open segment with the contents that it has now, for readers. */
+  public Segment closedAt(long tail, SegmentState state) {
+    return new Segment(number, baseOffset, tail, state.bytes(), times, state.index());
   }
 
   /** A copy whose offset index has about one entry for every {@code entryBytes} of messages. */
   Segment withCoarseIndex(long entryBytes) {
     OffsetIndex coarse = index.thinnedTo((int) Math.max(1, bytes / entryBytes));
     return new Segment(
-        number, baseOffset, endOffset, bytes, sealedAtMillis, coarse, carriedCount, archived);
+        number, baseOffset, endOffset, bytes, times, coarse, carriedCount, completeFrom, archived);
+  }
+
+  /** The offset of its first message, which compaction may have moved past {@code baseOffset}. */
+  public long firstOffset() {
+    return isCompacted() && index.size() > 0 ? index.offset(0) : baseOffset;
   }
 
   public boolean isCompacted() {
@@ -85,7 +78,12 @@ public record Segment(
 
   public Segment with(ArchivedCopy copy) {
     return new Segment(
-        number, baseOffset, endOffset, bytes, sealedAtMillis, index, carriedCount, copy);
+        number, baseOffset, endOffset, bytes, times, index, carriedCount, completeFrom, copy);
+  }
+
+  Segment with(SegmentTimes changed) {
+    return new Segment(
+        number, baseOffset, endOffset, bytes, changed, index, carriedCount, completeFrom, archived);
   }
 
   /** The number of messages in a sealed segment. */

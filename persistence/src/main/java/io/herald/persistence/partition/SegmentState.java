@@ -35,6 +35,10 @@ import java.util.TreeMap;
  * @param unindexedBytes bytes written since the last index entry
  * @param lostMessages messages whose events were unreadable during recovery
  * @param keys the unexpired deduplication keys of its messages
+ * @param firstMillis when its first message was published; this and the next two are in epoch
+ *     milliseconds, and 0 if there is no such message
+ * @param lastMillis the latest publish time of its messages
+ * @param lastDueMillis the latest due time of its deferred messages
  */
 public record SegmentState(
     long nextOffset,
@@ -43,10 +47,13 @@ public record SegmentState(
     OffsetIndex index,
     long unindexedBytes,
     long lostMessages,
-    KeyLog keys) {
+    KeyLog keys,
+    long firstMillis,
+    long lastMillis,
+    long lastDueMillis) {
 
   public static final SegmentState EMPTY =
-      new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY);
+      new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, 0, 0, 0);
 
   /** The number of frame bytes between index entries. */
   private static final long INDEX_BYTES = 256 * 1024;
@@ -60,6 +67,7 @@ public record SegmentState(
     long gap = isFirst ? 0 : batch.baseOffset() - nextOffset;
     boolean isIndexed = isFirst || unindexedBytes >= INDEX_BYTES;
     int size = batch.sizeBytes();
+    long published = batch.publishedMillis();
     return new SegmentState(
         batch.endOffset(),
         bytes + size,
@@ -67,13 +75,25 @@ public record SegmentState(
         isIndexed ? index.with(batch.baseOffset(), sequenceNr) : index,
         isIndexed ? size : unindexedBytes + size,
         lostMessages + gap,
-        batch.metadata().keys().isEmpty() ? keys : keys.with(batch));
+        batch.metadata().keys().isEmpty() ? keys : keys.with(batch),
+        isFirst ? published : firstMillis,
+        Math.max(lastMillis, published),
+        Math.max(lastDueMillis, batch.deferrals().latestDueMillis()));
   }
 
   /** A copy of this state without the deduplication keys of messages below {@code offset}. */
   public SegmentState withKeysFrom(long offset) {
     return new SegmentState(
-        nextOffset, bytes, lastSequenceNr, index, unindexedBytes, lostMessages, keys.from(offset));
+        nextOffset,
+        bytes,
+        lastSequenceNr,
+        index,
+        unindexedBytes,
+        lostMessages,
+        keys.from(offset),
+        firstMillis,
+        lastMillis,
+        lastDueMillis);
   }
 
   /** Whether to store a snapshot of this state, whose newest batch is {@code last}. */

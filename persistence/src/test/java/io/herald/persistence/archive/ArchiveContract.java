@@ -27,6 +27,7 @@ import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
+import io.herald.persistence.partition.SegmentTimes;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -119,7 +120,7 @@ abstract class ArchiveContract {
   }
 
   static Segment segment(int messages) {
-    return new Segment(0, 0, messages, 1, 1, OffsetIndex.EMPTY);
+    return new Segment(0, 0, messages, 1, SegmentTimes.NONE, OffsetIndex.EMPTY);
   }
 
   static <T> T await(CompletionStage<T> stage) throws Exception {

@@ -42,7 +42,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
             new ManifestEvent.PartitionRestored(1_800_000_000_000L, BASE, 2 * BASE)),
         Map.entry("SegmentOpened", new SegmentOpened(3, BASE)),
         Map.entry(
-            "SegmentSealed", new SegmentSealed(BASE + 2500, 300_000, 1_800_000_000_000L, INDEX)),
+            "SegmentSealed",
+            new SegmentSealed(BASE + 2500, 300_000, 1_800_000_000_000L, 1_800_000_060_000L, INDEX)),
         Map.entry(
             "SegmentArchived",
             new ManifestEvent.SegmentArchived(3, BASE, new ArchivedCopy(5, 9, 40_000, false, 0))),
@@ -60,7 +61,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("SegmentDeleted", new SegmentDeleted(3)),
         Map.entry(
             "SegmentsCarriedOver",
-            new SegmentsCarriedOver(BASE, BASE + 2500, -1, 300, 1_800_000_000_000L, INDEX, 0)),
+            new SegmentsCarriedOver(
+                BASE, BASE + 2500, -1, 300, 1_800_000_000_000L, INDEX, 3, BASE + 2499)),
         Map.entry("CarryOverStarted", new ManifestEvent.CarryOverStarted(-7)),
         Map.entry("ChannelOpened", new ChannelOpened(new ChannelName("a"), BASE + 7, 0)),
         Map.entry("ChannelClosed", new ChannelClosed(new ChannelName("a"), 0)),
@@ -68,13 +70,21 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("CompressionChanged", new ManifestEvent.CompressionChanged(true)),
         Map.entry("MessagesReleased", MessagesReleased.INSTANCE),
         Map.entry("PublishKeysKept", new PublishKeysKept(KEYS)),
+        Map.entry(
+            "MessagesDiscarded", new ManifestEvent.MessagesDiscarded(BASE + 9, 1_800_000_000_000L)),
         Map.entry("MessagesDropped", new MessagesDropped(BASE + 2500)),
         Map.entry(
             "ManifestState",
             new ManifestState(
                 BASE,
                 List.of(
-                    new Segment(3, BASE, BASE + 2500, 300_000, 1_800_000_000_000L, INDEX),
+                    new Segment(
+                        3,
+                        BASE,
+                        BASE + 2500,
+                        300_000,
+                        SegmentTimes.NONE.sealed(1_800_000_000_000L, 0),
+                        INDEX),
                     Segment.open(4, BASE + 2500)),
                 new TreeMap<>(Map.of(new ChannelName("a"), BASE, new ChannelName("b"), BASE + 7)),
                 -1,
@@ -87,7 +97,18 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 false,
                 Map.of())),
         Map.entry(
-            "SegmentState", new SegmentState(BASE + 2500, 300_000, 25, INDEX, 1234, 6, KEYS)));
+            "SegmentState",
+            new SegmentState(
+                BASE + 2500,
+                300_000,
+                25,
+                INDEX,
+                1234,
+                6,
+                KEYS,
+                1_799_999_000_000L,
+                1_800_000_000_000L,
+                1_800_000_060_000L)));
   }
 
   ManifestRecordsTest() {

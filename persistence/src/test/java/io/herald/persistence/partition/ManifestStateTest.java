@@ -36,9 +36,9 @@ class ManifestStateTest {
     return after(
         new PartitionCreated(100),
         new SegmentOpened(1, 100),
-        new SegmentSealed(200, 1000, 7, OffsetIndex.EMPTY),
+        new SegmentSealed(200, 1000, 7, 0, OffsetIndex.EMPTY),
         new SegmentOpened(2, 200),
-        new SegmentSealed(300, 500, 8, OffsetIndex.EMPTY),
+        new SegmentSealed(300, 500, 8, 0, OffsetIndex.EMPTY),
         new SegmentOpened(3, 300));
   }
 
@@ -59,13 +59,13 @@ class ManifestStateTest {
     ManifestState state = threeSegments();
     assertThat(state.segments())
         .containsExactly(
-            new Segment(1, 100, 200, 1000, 7, OffsetIndex.EMPTY),
-            new Segment(2, 200, 300, 500, 8, OffsetIndex.EMPTY),
+            new Segment(1, 100, 200, 1000, SegmentTimes.NONE.sealed(7, 0), OffsetIndex.EMPTY),
+            new Segment(2, 200, 300, 500, SegmentTimes.NONE.sealed(8, 0), OffsetIndex.EMPTY),
             Segment.open(3, 300));
     assertThat(state.openSegment().number()).isEqualTo(3);
     assertThat(state.nextSegment()).isEqualTo(4);
     assertThat(state.sealedBytes()).isEqualTo(1500);
-    ManifestState sealed = state.apply(new SegmentSealed(400, 1, 9, OffsetIndex.EMPTY));
+    ManifestState sealed = state.apply(new SegmentSealed(400, 1, 9, 0, OffsetIndex.EMPTY));
     assertThat(sealed.openSegment()).isNull();
     assertThat(state.openSegment()).as("states never change").isNotNull();
   }

@@ -247,7 +247,11 @@ public record MessageBatch(
 
     /** The latest due time, in milliseconds since the epoch; 0 if no message is deferred. */
     public long latestDueMillis() {
-      return Arrays.stream(dueMillis).max().orElse(0);
+      long latest = 0;
+      for (long due : dueMillis) {
+        latest = Math.max(latest, due);
+      }
+      return latest;
     }
 
     /** The deferrals of the messages in {@code [from, to)}. */
