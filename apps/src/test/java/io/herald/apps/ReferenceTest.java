@@ -273,7 +273,7 @@ class ReferenceTest {
         switch (first("^[a-z]+_([a-z]+)_", name)) {
           case "topic" -> "topic";
           case "channel" -> "topic, channel";
-          case "raft" -> "group";
+          case "raft" -> name.contains("_busy_") ? "group, stage" : "group";
           case "rejected" -> "port, reason, topic";
           case "stuck", "recently" -> "topic, channel, reason";
           default -> label;

@@ -51,6 +51,7 @@ import io.herald.broker.request.TopicRequest;
 import io.herald.broker.shard.LoadMeter;
 import io.herald.broker.shard.Shards;
 import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.stats.BusyTimes;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.MetricsSampler;
 import io.herald.broker.stats.TopicStats;
@@ -75,6 +76,7 @@ import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
@@ -179,6 +181,7 @@ public final class LocalBroker implements Broker {
             settings.store().minFreeSpace());
     store.parts().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
     store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
+    stats.busyTimes(this::busyTimes);
     shared = topicContext(inEffect, listener, knownChannels);
     startDiskKeeper();
     this.shards = new Shards(system, shared, store.leadership(), store.trouble());
@@ -286,6 +289,13 @@ public final class LocalBroker implements Broker {
                 PartitionId.isManifest(id)
                     || (PartitionId.isTombstone(id) && shards.leads(TopicOrPartition.of(id))))
         .runWith(akka.stream.javadsl.Sink.seq(), system);
+  }
+
+  private BusyTimes busyTimes() {
+    return new BusyTimes(
+        loops.busyTimes(),
+        store.eventWriter().flatMap(EventWriter::commitTime),
+        store.parts().map(RaftGroups::busyTimes).orElse(List.of()));
   }
 
   /** Starts the actor that monitors free disk space. It must run before any partition starts. */

@@ -2,6 +2,7 @@ package io.herald.broker.loop;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.BrokerSettings;
 import io.herald.config.SocketApi;
@@ -106,6 +107,11 @@ public final class EventLoops {
 
   public EventLoop loop(int index) {
     return loops.get(index);
+  }
+
+  /** How busy each loop is, by index; empty for loops that were started elsewhere. */
+  public List<BusyTime> busyTimes() {
+    return group instanceof LoopGroup own ? own.busyTimes() : List.of();
   }
 
   /**

@@ -1,11 +1,13 @@
 package io.herald.broker.loop;
 
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.config.SocketApi;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.IoEventLoop;
+import io.netty.channel.IoHandlerContext;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
@@ -28,6 +30,8 @@ import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -116,6 +120,12 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     return sockets.api();
   }
 
+  List<BusyTime> busyTimes() {
+    List<BusyTime> all = new ArrayList<>();
+    forEach(loop -> all.add(((Loop) loop).time));
+    return all;
+  }
+
   ServerBootstrap server(SocketAddress address) {
     return new ServerBootstrap()
         .group(this)
@@ -129,11 +139,18 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     return new Loop(this, executor, ioHandlerFactory, (Boolean) arguments[0]);
   }
 
-  /** Busy-polls before sleeping, if enabled, as long as its {@link PollBudget} allows. */
+  /**
+   * Busy-polls before sleeping, if enabled, as long as its {@link PollBudget} allows. Both count as
+   * idle time, so a loop's CPU time does not show how busy it is.
+   */
   private static final class Loop extends SingleThreadIoEventLoop {
     private final PollBudget budget = new PollBudget();
     private final boolean busyPolls;
-    private boolean isPolling;
+    private final BusyTime time = new BusyTime();
+    private final Waiting checking = new Waiting(false, false);
+    private final Waiting polling = new Waiting(false, true);
+    private final Waiting sleeping = new Waiting(true, true);
+    private long activeNanos; // how long the last poll or sleep spent on the events that ended it
 
     Loop(LoopGroup group, Executor executor, IoHandlerFactory sockets, boolean busyPolls) {
       super(
@@ -147,48 +164,89 @@ final class LoopGroup extends MultiThreadIoEventLoopGroup {
     }
 
     @Override
+    protected void run() {
+      time.busy(true);
+      super.run();
+    }
+
+    @Override
     protected int runIo() {
-      if (!busyPolls || hasTasks() || hasScheduledTasks()) {
+      if (hasDueTasks()) {
         return super.runIo();
       }
-      int events = 0;
-      if (budget.allowsPolling()) {
-        isPolling = true;
-        try {
-          events = poll();
-        } finally {
-          isPolling = false;
-        }
+      boolean mayPoll = busyPolls && budget.allowsPolling();
+      if (!mayPoll) {
+        budget.slept();
       }
+      // Do not block yet. With io_uring, this system call also performs the pending writes, which
+      // are work.
+      int events = ioHandler().run(checking);
       if (events > 0 || hasTasks()) {
         return events;
       }
-      budget.slept(); // nothing arrived, so block instead of busy-polling again
-      return super.runIo();
+      time.busy(false);
+      activeNanos = 0;
+      try {
+        events = mayPoll ? poll() : 0;
+        return events > 0 || hasTasks() ? events : ioHandler().run(sleeping);
+      } finally {
+        time.add(activeNanos);
+        time.busy(true);
+      }
+    }
+
+    private boolean hasDueTasks() {
+      return hasTasks() || hasScheduledTasks();
     }
 
     @SuppressWarnings("ThreadPriorityCheck") // the yield affects only performance
     private int poll() {
-      int events = super.runIo();
-      if (events == 0) { // busy-poll only if no I/O was already pending
-        long began = System.nanoTime();
-        long time;
-        do {
-          Thread.yield(); // Linux often wakes a local client on this core; let it run
-          time = System.nanoTime() - began;
-          events = super.runIo();
-        } while (events == 0 && !super.hasTasks() && time < PollBudget.POLL_MAX);
-        budget.polled(time);
-      }
+      long began = System.nanoTime();
+      long nanos;
+      int events;
+      do {
+        Thread.yield(); // Linux often wakes a local client on this core; let it run
+        nanos = System.nanoTime() - began;
+        events = ioHandler().run(polling);
+      } while (events == 0 && !hasTasks() && nanos < PollBudget.POLL_MAX);
+      budget.polled(nanos);
       return events;
     }
 
-    /**
-     * Pretends to have tasks while busy-polling, because that keeps Netty from blocking for I/O.
-     */
-    @Override
-    protected boolean hasTasks() {
-      return isPolling || super.hasTasks();
+    /** Tells Netty how to wait for the sockets, and receives the time that it spent on them. */
+    private final class Waiting implements IoHandlerContext {
+      private final boolean mayBlock;
+      private final boolean isIdle;
+
+      Waiting(boolean mayBlock, boolean isIdle) {
+        this.mayBlock = mayBlock;
+        this.isIdle = isIdle;
+      }
+
+      @Override
+      public boolean canBlock() {
+        return mayBlock && !hasDueTasks();
+      }
+
+      @Override
+      public long delayNanos(long nowNanos) {
+        return Loop.this.delayNanos(nowNanos);
+      }
+
+      @Override
+      public long deadlineNanos() {
+        return Loop.this.deadlineNanos();
+      }
+
+      @Override
+      public boolean shouldReportActiveIoTime() {
+        return isIdle;
+      }
+
+      @Override
+      public void reportActiveIoTime(long nanos) {
+        activeNanos = nanos;
+      }
     }
   }
 

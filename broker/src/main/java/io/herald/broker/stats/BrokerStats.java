@@ -46,6 +46,7 @@ public final class BrokerStats {
   private final int memQueueSize;
   private volatile BooleanSupplier isLoading = () -> false;
   private volatile Supplier<Optional<LeaseMetrics>> leases = Optional::empty;
+  private volatile Supplier<BusyTimes> busyTimes = () -> BusyTimes.NONE;
   private volatile Optional<MetricsHistory> metricsHistory = Optional.empty();
 
   /**
@@ -234,6 +235,14 @@ public final class BrokerStats {
 
   public void leases(Supplier<Optional<LeaseMetrics>> source) {
     leases = source;
+  }
+
+  public BusyTimes busyTimes() {
+    return busyTimes.get();
+  }
+
+  public void busyTimes(Supplier<BusyTimes> source) {
+    busyTimes = source;
   }
 
   /** Reads the counters for {@link #metricsHistory}. */

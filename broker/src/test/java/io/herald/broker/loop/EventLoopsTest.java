@@ -6,6 +6,7 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Behaviors;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.config.SocketApi;
 import io.herald.testkit.Await;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -19,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -65,6 +67,24 @@ class EventLoopsTest {
     answerAndCount(loops.loop(1));
     loops.caughtUp().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     assertThat(counter.get()).isZero();
+  }
+
+  @Test
+  void aLoopIsBusyWhileItHangsAndIdleOnceItHasNoWork() {
+    BusyTime time = loops.busyTimes().get(1);
+    answerAndCount(loops.loop(1));
+    double started = Await.until("the loop has started", time::seconds, seconds -> seconds > 0);
+    Await.until("the blocked task counts", () -> time.seconds() > started + 0.05);
+    assertThat(loops.busyTimes().get(0).seconds()).isZero();
+
+    isFree.countDown();
+    var last = new AtomicReference<Double>();
+    Await.until(
+        "the time stands still",
+        () -> {
+          Double now = time.seconds();
+          return counter.get() == 1 && now.equals(last.getAndSet(now));
+        });
   }
 
   /** Fails if Akka no longer submits the same task for each run of an actor. */

@@ -82,6 +82,7 @@ public final class NodeMetrics {
     scrape.addMembers(view);
     scrape.all.addAll(RaftMetrics.of(view));
     scrape.all.addAll(RiskMetrics.ofNode(stats));
+    scrape.all.addAll(BusyMetrics.of(stats.busyTimes()));
     scrape.addTimes(stats.times());
     jvm.get().scrape().forEach(scrape.all::add);
     return new MetricSnapshots(scrape.all);

@@ -133,8 +133,11 @@ class ReplicatedClusterTest {
         "the nodes export what the dashboard and the alerts use",
         LIMIT,
         () -> MonitoringTest.missing(metrics()),
-        MonitoringTest.CASSANDRA_ONLY::containsAll);
+        MonitoringTest.NOT_WITH_REPLICATION::containsAll);
     assertThat(metrics()).contains("herald_raft_term{group=\"0\"}", "herald_raft_commit_index{");
+    for (String stage : List.of("replicate", "fsync", "apply")) {
+      MonitoringTest.assertHasBeenBusy(metrics(), "stage=\"" + stage + "\"}");
+    }
     assertThat(first.process.output()).containsPattern("Raft group 0: .*is the leader");
     Await.until(
         "only its leader lists the topic", LIMIT, () -> stats(nodes), found -> found.size() == 1);

@@ -53,7 +53,7 @@ class ReplicatedHeapTest {
       cluster.awaitSettled();
       MonitoringTest.assertPrometheusWatches(
           cluster.nodes().stream().map(ClusterNode::process).toList(),
-          MonitoringTest.CASSANDRA_ONLY);
+          MonitoringTest.NOT_WITH_REPLICATION);
     }
   }
 

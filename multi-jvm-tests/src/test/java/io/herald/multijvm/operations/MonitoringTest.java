@@ -43,11 +43,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** GET /metrics of a node, and the dashboard and the alert rules that use it. */
 public class MonitoringTest {
   private static final Path SHIPPED = Path.of("../docs/monitoring");
-  public static final Set<String> CASSANDRA_ONLY =
-      Set.of("herald_lease_renewal_failures_total", "herald_leases_lost_total");
+  public static final Set<String> NOT_WITH_REPLICATION =
+      Set.of(
+          "herald_commit_thread_busy_seconds_total",
+          "herald_lease_renewal_failures_total",
+          "herald_leases_lost_total");
   static final Set<String> SHARED_STORE =
       Set.of(
           "herald_disk_slow",
+          "herald_raft_busy_seconds_total",
           "herald_raft_group_unavailable",
           "herald_raft_group_failures_tolerated",
           "herald_raft_term",
@@ -119,6 +123,8 @@ public class MonitoringTest {
       Set<String> absent =
           Set.of(
               "herald_disk_slow",
+              "herald_commit_thread_busy_seconds_total",
+              "herald_raft_busy_seconds_total",
               "herald_raft_group_unavailable",
               "herald_raft_group_failures_tolerated",
               "herald_raft_elections_total",
@@ -153,6 +159,15 @@ public class MonitoringTest {
     for (int n = 0; n < counts.size(); n++) {
       assertThat(value(counts.get(n))).as(counts.get(n)).isGreaterThanOrEqualTo(before.get(n) + 2);
     }
+    assertHasBeenBusy(metrics(), "herald_event_loop_busy_seconds_total{loop=\"0\"}");
+    assertHasBeenBusy(metrics(), "herald_commit_thread_busy_seconds_total");
+  }
+
+  /** Asserts that a series whose name and labels end with the given text is above zero. */
+  public static void assertHasBeenBusy(String metrics, String series) {
+    assertThat(metrics.lines().map(line -> line.split(" ")))
+        .as(series)
+        .anyMatch(line -> line[0].endsWith(series) && Double.parseDouble(line[1]) > 0);
   }
 
   @Test

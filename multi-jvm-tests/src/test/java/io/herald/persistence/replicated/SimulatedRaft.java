@@ -4,6 +4,7 @@ import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.membership.ReplicaReport;
+import io.herald.cluster.runtime.RaftBusyTimes;
 import io.herald.config.Endpoint;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
@@ -277,6 +278,11 @@ public final class SimulatedRaft {
                   .map(group -> transfer(group.number, to).toCompletableFuture())
                   .toArray(CompletableFuture<?>[]::new))
           .thenApply(all -> Done.getInstance());
+    }
+
+    @Override
+    public List<RaftBusyTimes> busyTimes() {
+      return List.of();
     }
 
     @Override

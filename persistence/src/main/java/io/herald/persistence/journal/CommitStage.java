@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
 import java.io.IOException;
@@ -124,9 +125,12 @@ interface CommitStage extends AutoCloseable {
     private final Queue<Commit> queue = new ConcurrentLinkedQueue<>();
     private final ExecutorService thread = NodeRuntime.current().pool("herald-store-commit", 1);
     private final AtomicBoolean isScheduled = new AtomicBoolean();
+    private final BusyTime busy;
     private volatile boolean open = true;
 
-    GroupCommit(StoreMonitor monitor, CommitLog commitLog, EmbeddedStoreSettings settings) {
+    GroupCommit(
+        StoreMonitor monitor, CommitLog commitLog, EmbeddedStoreSettings settings, BusyTime busy) {
+      this.busy = busy;
       this.monitor = monitor;
       this.commitLog = commitLog;
       this.directBytes = settings.directCommitBytes();
@@ -152,6 +156,7 @@ interface CommitStage extends AutoCloseable {
 
     private void commitQueued() {
       isScheduled.set(false);
+      busy.busy(true);
       var group = new ArrayList<Commit>();
       for (Commit next = queue.poll(); next != null; next = queue.poll()) {
         group.add(next);
@@ -165,6 +170,8 @@ interface CommitStage extends AutoCloseable {
         monitor.failed("group commit", e);
         group.forEach(commit -> commit.log().rollBack(e));
         group.forEach(commit -> commit.fail(e));
+      } finally {
+        busy.busy(false);
       }
     }
 

@@ -4,6 +4,7 @@ import akka.Done;
 import akka.actor.ClassicActorSystemProvider;
 import akka.actor.Extension;
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
@@ -66,6 +67,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private final Optional<Replication> replication;
   private final long openedNanos = NodeClock.monotonicNanos();
   private final AtomicLong expectedLogs = new AtomicLong();
+  private final BusyTime commitTime = new BusyTime();
   private boolean closed;
 
   private EmbeddedStore(
@@ -104,7 +106,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     this.stages =
         Map.of(
             Durability.POWER,
-            new CommitStage.GroupCommit(monitor, commitLog, settings),
+            new CommitStage.GroupCommit(monitor, commitLog, settings, commitTime),
             Durability.PROCESS,
             new CommitStage.CachedCommit(
                 monitor,
@@ -191,6 +193,13 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** The timer with which all code that uses this store's disk must register its operations. */
   public DiskTimer diskTimer() {
     return monitor.timer();
+  }
+
+  /** How busy the commit thread is; empty if this store's writes do not pass through it. */
+  Optional<BusyTime> commitTime() {
+    return durability == Durability.POWER && replication.isEmpty()
+        ? Optional.of(commitTime)
+        : Optional.empty();
   }
 
   /** Damage found since the store was opened, oldest first, at most 1000. */

@@ -4,10 +4,12 @@ import akka.Done;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Durability;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import scala.Option;
 
@@ -55,6 +57,11 @@ public interface EventWriter {
   /** Completes when all acknowledged writes are fsynced, regardless of the durability setting. */
   default CompletableFuture<Done> sync() {
     return CompletableFuture.completedFuture(Done.getInstance());
+  }
+
+  /** How busy the thread is that fsyncs the writes; empty if the store uses no such thread. */
+  default Optional<BusyTime> commitTime() {
+    return Optional.empty();
   }
 
   /** Writes to the embedded store of an actor system. */
@@ -123,6 +130,11 @@ public interface EventWriter {
             }
             return Done.getInstance();
           });
+    }
+
+    @Override
+    public Optional<BusyTime> commitTime() {
+      return store.commitTime();
     }
 
     private LogRecord record(long sequenceNr, Object payload) {

@@ -11,6 +11,7 @@ import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.RaftBusyTimes;
 import io.herald.common.file.FileStatus;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
@@ -759,6 +760,14 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   /** Tells which node leads each Raft group. Has no groups until this node knows its cluster. */
   public Leadership leadership() {
     return leadership;
+  }
+
+  @Override
+  public List<RaftBusyTimes> busyTimes() {
+    return groups.stream()
+        .filter(each -> each.machine().isPresent())
+        .map(each -> each.group().busyTimes())
+        .toList();
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import akka.Done;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.raft.Proposal.Change;
 import java.io.IOException;
@@ -33,6 +34,7 @@ public final class ProposalQueue {
   private final Queue<Change> waiting = new ArrayDeque<>();
   private final NavigableMap<Long, Proposal> inFlight = new TreeMap<>(); // by number
   private final Queue<Barrier> barriers = new ArrayDeque<>();
+  private final BusyTime replicating = new BusyTime();
   private long inFlightBytes;
   private long changes; // the number of the last change
   private long term; // 0 while closed
@@ -51,6 +53,7 @@ public final class ProposalQueue {
       term = opened;
       inFlight.values().removeIf(proposal -> proposal.term() != opened);
       inFlightBytes = inFlight.values().stream().mapToLong(Proposal::bytes).sum();
+      updateBusyTime();
     }
     passBarriers();
   }
@@ -60,6 +63,7 @@ public final class ProposalQueue {
     List<Change> failed;
     synchronized (this) {
       term = 0;
+      updateBusyTime();
       failed = takeAll(change -> true);
     }
     fail(failed, "this node lost the leadership of Raft group " + group + " during the write");
@@ -108,6 +112,7 @@ public final class ProposalQueue {
     var proposal = new Proposal(term, taken);
     inFlight.put(proposal.number(), proposal);
     inFlightBytes += proposal.bytes();
+    updateBusyTime();
     return proposal;
   }
 
@@ -122,9 +127,20 @@ public final class ProposalQueue {
     synchronized (this) {
       if (inFlight.remove(proposal.number()) != null) {
         inFlightBytes -= proposal.bytes();
+        updateBusyTime();
       }
     }
     passBarriers();
+  }
+
+  /** A former leader is idle, although it keeps its unfinished proposals until its next term. */
+  private void updateBusyTime() {
+    replicating.busy(term != 0 && !inFlight.isEmpty());
+  }
+
+  /** The time for which proposals have been in flight. */
+  BusyTime replicating() {
+    return replicating;
   }
 
   /** See {@link io.herald.cluster.leadership.LeaderEpoch#awaitWrites}. */

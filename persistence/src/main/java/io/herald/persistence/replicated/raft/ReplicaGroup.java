@@ -1,7 +1,9 @@
 package io.herald.persistence.replicated.raft;
 
 import akka.Done;
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.RaftBusyTimes;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.GroupStatus;
@@ -69,6 +71,7 @@ public final class ReplicaGroup {
   private final GroupKeys keys;
   private volatile ClusterMap.Group definition;
   private final ProposalQueue queue;
+  private final RaftBusyTimes busyTimes;
   private final long answeredMillis; // a follower that responded within this time is alive
   private final long electionNanos;
   private final Runnable leaderHasChanged;
@@ -94,6 +97,7 @@ public final class ReplicaGroup {
     this.definition = definition;
     this.keys = keys;
     this.queue = new ProposalQueue(number, entryBytesMax);
+    this.busyTimes = new RaftBusyTimes(number, queue.replicating(), new BusyTime(), new BusyTime());
     this.answeredMillis = failureAfter.toMillis() / 2; // more than two heartbeat intervals
     this.electionNanos = 2 * failureAfter.toNanos();
     this.leader = new Leader("", System.nanoTime() - electionNanos);
@@ -116,6 +120,10 @@ public final class ReplicaGroup {
 
   public ProposalQueue queue() {
     return queue;
+  }
+
+  public RaftBusyTimes busyTimes() {
+    return busyTimes;
   }
 
   public int number() {

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.Timeouts;
@@ -176,7 +177,9 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     super.initialize(server, id, storage);
     started = server.getDivision(id);
     directory = storage.getStorageDir().getRoot().toPath();
-    files = new RaftFiles(directory, PrivateDirectory::sync, store.diskTimer());
+    files =
+        new RaftFiles(
+            directory, PrivateDirectory::sync, store.diskTimer(), group.busyTimes().fsyncing());
     store.diskTimer().run("fsync of", directory, files::makeDurable);
     appliedBefore = files.progress().syncedIndex();
     guard =
@@ -276,11 +279,17 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
 
   @Override
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
-    synchronized (order) {
-      if (expandedBytes.get() > RaftBudget.expandedBytesMax(Runtime.getRuntime().maxMemory())) {
-        applied().join(); // wait for the store, or decompressed entries could fill the heap
+    BusyTime time = group.busyTimes().applying();
+    time.busy(true);
+    try {
+      synchronized (order) {
+        if (expandedBytes.get() > RaftBudget.expandedBytesMax(Runtime.getRuntime().maxMemory())) {
+          applied().join(); // wait for the store, or decompressed entries could fill the heap
+        }
+        return apply(transaction.getLogEntry());
       }
-      return apply(transaction.getLogEntry());
+    } finally {
+      time.busy(false);
     }
   }
 

@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated.status;
 
 import io.herald.cluster.membership.ReplicaReport;
+import io.herald.cluster.runtime.RaftBusyTimes;
+import java.util.List;
 import java.util.Optional;
 
 /** What the broker needs to know about the disks and replicas of a replicated store. */
@@ -10,6 +12,9 @@ public interface RaftGroups {
    * not block.
    */
   boolean isDiskSlow();
+
+  /** How busy each group is that has a replica on this node. Does not block. */
+  List<RaftBusyTimes> busyTimes();
 
   PeerDisks peerDisks();
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.Done;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.testkit.Await;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,6 +22,27 @@ class ProposalQueueTest {
 
   private CompletableFuture<Done> add(int bytes) {
     return queue.add(ByteBuffer.allocate(bytes), 0);
+  }
+
+  private boolean isBusy() {
+    double before = queue.replicating().seconds();
+    long now = System.nanoTime();
+    Await.until("the clock advances", () -> System.nanoTime() != now);
+    return queue.replicating().seconds() > before;
+  }
+
+  @Test
+  void aGroupIsBusyWhileItsLeaderHasAProposalInFlight() {
+    var unusedFirst = add(50);
+    Proposal first = queue.next();
+    assertThat(isBusy()).isTrue();
+    queue.ended(first);
+    assertThat(isBusy()).isFalse();
+
+    var unusedSecond = add(50);
+    assertThat(queue.next()).isNotNull();
+    queue.close();
+    assertThat(isBusy()).isFalse();
   }
 
   /** The change is queued when this node learns that another node has a lower limit. */

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft.workarounds;
 
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.FileTask;
@@ -79,6 +80,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   private final Names names;
   private final FileInfo placeholder;
   private final DiskTimer timer;
+  private final BusyTime fsyncing;
   private final LogProgress progress;
   private volatile boolean hasSuspectTail;
   private volatile Optional<DiskTimer.Operation> flushing = Optional.empty();
@@ -86,8 +88,9 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       Optional.empty(); // the segment with a durable directory entry; writer thread only
 
   /** Opens the files of a replica that is starting. */
-  public RaftFiles(Path group, Names names, DiskTimer timer) throws IOException {
+  public RaftFiles(Path group, Names names, DiskTimer timer, BusyTime fsyncing) throws IOException {
     this.timer = timer;
+    this.fsyncing = fsyncing;
     this.hasSuspectTail = FileStatus.exists(suspectMarker(group));
     this.directory = current(group);
     this.names = names;
@@ -540,6 +543,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   public CompletableFuture<Void> flush(long index) {
     DiskTimer.Operation fsync = timer.begin("fsync of the Raft log in", directory);
     flushing = Optional.of(fsync);
+    fsyncing.busy(true);
     try {
       if (open.isEmpty() || !FileStatus.exists(open.get())) {
         names.sync(directory);
@@ -551,6 +555,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     return whenAwaited(
         () -> {
           fsync.close();
+          fsyncing.busy(false);
           progress.onSynced(index);
         });
   }
@@ -593,6 +598,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   /** Ends the timing of an fsync that has failed, because Ratis then skips the flush's future. */
   public void onLogFailed() {
     flushing.ifPresent(DiskTimer.Operation::close);
+    fsyncing.busy(false);
   }
 
   /** Call this once Ratis has stopped writing the log. */

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.raft.workarounds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.replicated.raft.AppliedState;
 import java.io.IOException;
@@ -33,7 +34,7 @@ class RaftFilesTest {
   @BeforeEach
   void create() throws IOException {
     directory = Files.createDirectory(group.resolve("current"));
-    files = new RaftFiles(group, synced::add, timer);
+    files = new RaftFiles(group, synced::add, timer, new BusyTime());
   }
 
   @AfterEach
@@ -178,7 +179,7 @@ class RaftFilesTest {
     files.progress().onApplying(2, 6);
     files.close();
 
-    files = new RaftFiles(group, synced::add, timer);
+    files = new RaftFiles(group, synced::add, timer, new BusyTime());
     files.makeDurable();
     files.progress().onApplying(2, 5); // replayed
     assertThat(files.progress().applied()).isEqualTo(TermIndex.valueOf(2, 6));

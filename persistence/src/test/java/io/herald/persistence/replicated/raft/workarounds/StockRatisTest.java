@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.runtime.BusyTime;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.testkit.Await;
 import java.io.IOException;
@@ -238,7 +239,7 @@ class StockRatisTest {
   void theDefaultAppenderSendsFilesAlthoughNotificationsAreConfigured() throws Exception {
     Division own = start(SOON, "self");
     Await.until("it leads", () -> own.getInfo().isLeaderReady());
-    try (var files = new RaftFiles(groupDirectory(), any -> {}, new DiskTimer())) {
+    try (var files = new RaftFiles(groupDirectory(), any -> {}, new DiskTimer(), new BusyTime())) {
       snapshot = files.snapshot(TermIndex.valueOf(1, 0));
     }
     var both =
