@@ -462,9 +462,11 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
       return state;
     }
 
-    /** The events that are being written or are queued. */
+    /** The events that are being written or are queued, without the no-ops of fences. */
     public Stream<E> pending() {
-      return writes.stream().flatMap(write -> write.events().stream());
+      return writes.stream()
+          .filter(write -> !write.events().equals(barrier.events()))
+          .flatMap(write -> write.events().stream());
     }
 
     public boolean isWriting() {
