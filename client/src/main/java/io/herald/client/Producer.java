@@ -133,7 +133,7 @@ public final class Producer implements AutoCloseable {
   private long pendingBytes;
   private long answeredBytes; // of messages whose callbacks have not run
   private long accepted; // messages
-  private int turn;
+  private long turn;
   private volatile boolean isClosed; // read without the lock by end()
 
   private Producer(Builder builder) {
@@ -422,7 +422,7 @@ public final class Producer implements AutoCloseable {
     Broker best = null;
     turn++;
     for (int i = 0; i < connected.size(); i++) {
-      Broker broker = connected.get((turn + i) % connected.size());
+      Broker broker = connected.get(Math.floorMod(turn + i, connected.size()));
       if ((isNew || broker.has(topic))
           && (best == null
               || (key.isEmpty()

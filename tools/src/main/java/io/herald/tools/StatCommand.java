@@ -106,7 +106,7 @@ final class StatCommand extends Tool {
     StopSignals signals = StopSignals.install();
     signals.started();
     List<JsonNode> before = null;
-    for (int round = 0; count == null || round <= count; round++) {
+    for (long round = 0; count == null || round <= count; round++) {
       List<JsonNode> now;
       try {
         now = ask();

@@ -31,7 +31,7 @@ final class TailCommand extends Tool {
       description = "Exit after this many messages per topic; 0 = never (default).")
   private int count;
 
-  private final Map<String, Integer> shown = new HashMap<>(); // by topic; guarded by this
+  private final Map<String, Long> shown = new HashMap<>(); // by topic; guarded by this
   private StopSignals signals;
 
   TailCommand(Console console) {
@@ -58,7 +58,7 @@ final class TailCommand extends Tool {
   private synchronized void print(List<Message> messages) {
     try {
       for (Message message : messages) {
-        int number = shown.merge(message.topic(), 1, Integer::sum);
+        long number = shown.merge(message.topic(), 1L, Long::sum);
         if (signals.isStopRequested() || (count > 0 && number > count)) {
           message.requeueWithoutBackoff(Duration.ZERO);
         } else {
@@ -70,7 +70,7 @@ final class TailCommand extends Tool {
       messages.forEach(message -> message.requeueWithoutBackoff(Duration.ZERO));
       signals.requestStop();
     }
-    if (count > 0 && shown.getOrDefault(messages.get(0).topic(), 0) >= count) {
+    if (count > 0 && shown.getOrDefault(messages.get(0).topic(), 0L) >= count) {
       signals.requestStop();
     }
   }

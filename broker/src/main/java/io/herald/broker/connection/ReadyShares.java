@@ -68,7 +68,7 @@ public final class ReadyShares {
     int used; // the highest known in-flight count since the last tick
     int usedBefore; // the value of used in the previous tick
     int unanswered;
-    int quietTicks; // ticks since the last query to or reply from the partition
+    long quietTicks; // ticks since the last query to or reply from the partition
     boolean isAsked; // RDY was sent with a request to report any backlog
     boolean isKnown; // has reported whether messages are waiting
     boolean wants; // has messages waiting for capacity

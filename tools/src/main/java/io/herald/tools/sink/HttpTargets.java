@@ -33,7 +33,7 @@ final class HttpTargets {
 
   private final List<Target> targets;
   private final boolean prefersFast;
-  private int turn; // guarded by this
+  private long turn; // guarded by this
 
   HttpTargets(List<String> addresses, boolean prefersFast) {
     this.targets = addresses.stream().map(Target::new).toList();
@@ -115,7 +115,7 @@ final class HttpTargets {
     Target chosen =
         prefersFast && random.nextDouble() > EXPLORED
             ? fast(awake, random.nextDouble())
-            : awake.get(turn++ % awake.size());
+            : awake.get(Math.floorMod(turn++, awake.size()));
     if (chosen.isResting) { // probe it with a single request
       chosen.restsUntil = now + BACKOFF.delay(++chosen.retries).toNanos();
     }
