@@ -103,15 +103,14 @@ public final class MetricsHistory {
    * @param channel empty = the whole topic
    * @param published messages per second that were published, or that the channel received
    * @param finished messages per second that consumers finished, in all channels
-   * @param unfinished messages waiting, in flight or deferred at the end of the interval; at most
-   *     2^31 - 1
+   * @param unfinished messages waiting, in flight or deferred at the end of the interval
    */
   public record Series(
       String topic,
       String channel,
       List<Double> published,
       List<Double> finished,
-      List<Integer> unfinished) {}
+      List<Long> unfinished) {}
 
   /** Identifies a topic or a channel. If both names are empty, it identifies the whole node. */
   public record Name(String topic, String channel) {}
@@ -355,9 +354,9 @@ public final class MetricsHistory {
     ByteBuffer data = ByteBuffer.wrap(step.data());
     while (missing > 0 && data.remaining() >= MetricsSample.NAME_BYTES) {
       Line line = lines.get(data.getLong());
-      int published = data.getInt();
-      int finished = data.getInt();
-      int unfinished = data.getInt();
+      long published = MetricsSample.readCount(data);
+      long finished = MetricsSample.readCount(data);
+      long unfinished = MetricsSample.readCount(data);
       if (line != null) {
         line.add(point, step, published, finished, unfinished);
         missing--;
@@ -375,10 +374,10 @@ public final class MetricsHistory {
     private final Name name;
     private final Double[] published;
     private final Double[] finished;
-    private final Integer[] unfinished;
+    private final Long[] unfinished;
     private final long[] publishedHere;
     private final long[] finishedHere;
-    private final int[] unfinishedHere;
+    private final long[] unfinishedHere;
     private final int[] seconds; // time covered by the node's samples
     private long newestEnd;
 
@@ -386,14 +385,14 @@ public final class MetricsHistory {
       this.name = name;
       this.published = new Double[points];
       this.finished = new Double[points];
-      this.unfinished = new Integer[points];
+      this.unfinished = new Long[points];
       this.publishedHere = new long[points];
       this.finishedHere = new long[points];
-      this.unfinishedHere = new int[points];
+      this.unfinishedHere = new long[points];
       this.seconds = new int[points];
     }
 
-    void add(int point, MetricsSample step, int publishedNow, int finishedNow, int unfinishedNow) {
+    void add(int point, MetricsSample step, long publishedNow, long finishedNow, long unfinishedNow) {
       newestEnd = step.end();
       if (point >= 0 && point < seconds.length) {
         publishedHere[point] += publishedNow;

@@ -12,10 +12,10 @@ import java.util.Map;
  * each entry uses 20 bytes and each sample is self-contained:
  *
  * <pre>
- *   hash of the name u64 | published u32 | finished u32 | unfinished at the end u32
+ *   hash of the name u64 | published f32 | finished f32 | unfinished at the end f32
  * </pre>
  *
- * <p>The node itself comes first, then the other entries from most to least active.
+ * <p>The counts are floats, because they can exceed 2^32 and a graph needs few digits. They are exact up to 2^24. The node itself comes first, then the other entries from most to least active.
  *
  * @param end the end of the interval, in Unix seconds
  * @param seconds its length
@@ -37,7 +37,11 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
     return hash;
   }
 
-  /** A copy of this sample with only its {@code namesMax} most active entries. */
+  static long readCount(ByteBuffer data) {
+return (long) data.getFloat();
+}
+
+/** A copy of this sample with only its {@code namesMax} most active entries. */
   public MetricsSample busiest(int namesMax) {
     return data.length <= namesMax * NAME_BYTES
         ? this
@@ -81,7 +85,7 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
       }
       ByteBuffer data = ByteBuffer.wrap(next.data);
       while (data.remaining() >= NAME_BYTES) {
-        add(data.getLong(), data.getInt(), data.getInt(), data.getInt());
+        add(data.getLong(), readCount(data), readCount(data), readCount(data));
       }
       isComplete &= next.isComplete;
       seconds += next.seconds;
@@ -103,15 +107,13 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
       ByteBuffer data = ByteBuffer.allocate(sorted.size() * NAME_BYTES);
       for (Entry entry : sorted) {
         data.putLong(entry.key)
-            .putInt(saturated(entry.published))
-            .putInt(saturated(entry.finished))
-            .putInt(saturated(entry.unfinished));
+            .putFloat((float) entry.published)
+            .putFloat((float) entry.finished)
+            .putFloat((float) entry.unfinished);
       }
       return new MetricsSample(end, length, isComplete, data.array());
     }
 
-    private static int saturated(long number) {
-      return (int) Math.min(number, Integer.MAX_VALUE);
-    }
+    
   }
 }

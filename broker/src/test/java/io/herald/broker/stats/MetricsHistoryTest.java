@@ -29,7 +29,7 @@ class MetricsHistoryTest {
   @TempDir private Path directory;
 
   /** A ten-second sample with 10 messages per second published to a topic, and some unfinished. */
-  private static MetricsSample step(long end, int unfinished) {
+  private static MetricsSample step(long end, long unfinished) {
     MetricsSample.Sum sum = new MetricsSample.Sum();
     sum.add(MetricsSample.key("t", ""), 100, 50, unfinished);
     sum.add(MetricsSample.NODE, 100, 50, unfinished);
@@ -67,7 +67,7 @@ class MetricsHistoryTest {
     Series node = last(history, Span.HOUR, new Name("", ""));
     assertThat(node.published().subList(357, 360)).containsExactly(7.0, null, 2.0);
     assertThat(node.finished()).endsWith(0.25);
-    assertThat(node.unfinished()).endsWith(7);
+    assertThat(node.unfinished()).endsWith(7L);
   }
 
   @Test
@@ -86,7 +86,7 @@ class MetricsHistoryTest {
     assertThat(past.intervalSeconds()).isEqualTo(10);
     assertThat(series(past).unfinished()).hasSize(360);
     assertThat(series(past).unfinished().subList(348, 360))
-        .containsExactly(null, 7, 8, null, null, null, null, null, null, null, 9, 0);
+        .containsExactly(null, 7L, 8L, null, null, null, null, null, null, null, 9L, 0L);
     assertThat(series(past).published().subList(357, 360)).containsExactly(null, 10.0, 10.0);
   }
 
@@ -100,7 +100,7 @@ class MetricsHistoryTest {
     second.add(step(NOON, 9));
 
     assertThat(last(second, Span.HOUR, TOPIC).unfinished().subList(357, 360))
-        .containsExactly(7, null, 9);
+        .containsExactly(7L, null, 9L);
     Files.write(directory.resolve("id"), new byte[3]);
     assertThat(last(MetricsHistory.open(directory), Span.HOUR, TOPIC).unfinished())
         .as("of a new name")
@@ -135,10 +135,25 @@ class MetricsHistoryTest {
     List<Name> node = List.of(new Name("", ""));
     MetricsHistory later = MetricsHistory.open(directory);
     assertThat(series(later.ofOthers(Span.HOUR, Set.of(), node, 360, now)).unfinished())
-        .endsWith(2, (Integer) null);
+        .endsWith(2L, (Long) null);
     assertThat(series(later.ofOthers(Span.HOUR, Set.of(OTHER), node, 360, now)).unfinished())
         .containsOnlyNulls();
     assertThat(directory.resolveSibling("escape")).doesNotExist();
+  }
+
+  @Test
+  void backlogsAndRatesOfBillionsNeitherWrapNorSaturate() {
+    MetricsSample.Sum sum = new MetricsSample.Sum();
+    sum.add(MetricsSample.NODE, 10L << 32, 10L << 31, 3L << 32);
+    MetricsHistory history = MetricsHistory.open(directory);
+    history.add(OTHER, sum.step(NOON, 10));
+    history.add("00000000000000cd", sum.step(NOON, 10));
+
+    Instant now = Instant.ofEpochSecond(NOON + 2);
+    Series both = series(history.ofOthers(Span.HOUR, Set.of(), List.of(new Name("", "")), 360, now));
+    assertThat(both.published()).endsWith(0x1p33);
+    assertThat(both.finished()).endsWith(0x1p32);
+    assertThat(both.unfinished()).endsWith(6L << 32);
   }
 
   @Test
