@@ -9,6 +9,7 @@ import io.herald.apps.admin.ConnectionCommand;
 import io.herald.apps.admin.DeadLettersCommand;
 import io.herald.apps.admin.MessageCommand;
 import io.herald.apps.admin.NodeException;
+import io.herald.apps.admin.NsqStatCommand;
 import io.herald.apps.admin.PublishCommand;
 import io.herald.apps.admin.RedriveCommand;
 import io.herald.apps.admin.RestoreCommand;
@@ -166,7 +167,7 @@ final class HeraldCommand implements Runnable {
       err.println("herald: " + words.get(0) + " needs a checkout of Herald's sources");
       return FAILED;
     }
-    Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
+    Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION, NsqStatCommand::new);
     if (Tools.isCalledBy(arguments)) { // load only the requested tool, to start quickly
       CommandLine tool = withHelp(tools.named(arguments[0]));
       CommandLine herald = new CommandLine(new HeraldCommand(out)).addSubcommand(tool);
@@ -274,7 +275,7 @@ final class HeraldCommand implements Runnable {
     addDataCommands(commands, out, err, words);
     commands.add("token", TokenCommand.class, () -> helpful(new TokenCommand(out, err)));
     commands.add("version", Version.class, () -> helpful(new Version(out)));
-    Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION);
+    Tools tools = new Tools(System.in, out, err, HeraldVersion.NSQ_VERSION, NsqStatCommand::new);
     Tools.names().forEach(name -> commands.addHidden(name, () -> withHelp(tools.named(name))));
     commands.add("pubsub", Tools.PUBSUB, () -> withHelp(tools.named("pubsub")));
     commands.add(

@@ -34,6 +34,8 @@ final class CounterPoller {
   /** Heap for the counters of one topic or channel. */
   private static final int ROW_BYTES = 300;
 
+  private static final int CONSUMER_ID_BYTES = 24;
+
   /** The maximum number of retained readings and failures; above it, all are dropped. */
   private static final int SEEN_MAX = 2_000;
 
@@ -173,8 +175,14 @@ final class CounterPoller {
     }
     long rows =
         nodeCounters.topics().stream().mapToLong(topic -> 1L + topic.channels().size()).sum();
+    long consumerIds =
+        nodeCounters.topics().stream()
+            .flatMap(topic -> topic.channels().stream())
+            .mapToLong(channel -> channel.consumerIds().size())
+            .sum();
     long bytes =
         rows * ROW_BYTES
+            + consumerIds * CONSUMER_ID_BYTES
             + nodeCounters.version().length()
             + nodeCounters.health().length()
             + nodeCounters.incomplete().length();

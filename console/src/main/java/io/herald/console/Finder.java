@@ -1,9 +1,9 @@
 package io.herald.console;
 
-import io.herald.console.ClusterCounters.ChannelRow;
-import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.TopicSum;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -48,9 +48,9 @@ record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
     String low = text.toLowerCase(Locale.ROOT);
     long limit = query.number("limit", 1, FOUND_MAX, FOUND_DEFAULT);
     List<Place> places = new ArrayList<>();
-    for (TopicRow topic : snapshot.topics()) {
+    for (TopicSum topic : snapshot.topics()) {
       places.add(topic(topic.topic()));
-      for (ChannelRow channel : topic.channels()) {
+      for (ChannelSum channel : topic.channels()) {
         if (low.contains("/") || channel.channel().toLowerCase(Locale.ROOT).contains(low)) {
           places.add(channel(channel));
         }
@@ -76,7 +76,7 @@ record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
     return new Place("topic", topic, Paths.topic(topic));
   }
 
-  private static Place channel(ChannelRow row) {
+  private static Place channel(ChannelSum row) {
     return new Place("channel", row.topic() + "/" + row.channel(), Paths.channel(row));
   }
 
@@ -91,7 +91,7 @@ record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
     }
     return Nodes.joined(
         snapshot.topics().stream()
-            .sorted(Comparator.comparingLong(TopicRow::messages).reversed())
+            .sorted(Comparator.comparingLong(TopicSum::messages).reversed())
             .limit(TOPICS_MAX)
             .map(topic -> message(topic.topic(), id))
             .toList());

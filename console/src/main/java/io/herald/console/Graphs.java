@@ -4,10 +4,10 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.stream.Collectors.joining;
 
 import io.herald.broker.auth.Caller;
-import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Node;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.stats.TopicSum;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -56,15 +56,15 @@ final class Graphs {
    * caller that may not see whole nodes.
    */
   CompletionStage<MetricsSeries> ofNodes(
-      Optional<Node> one, List<TopicRow> topics, ConsoleUser user, QueryParameters query) {
+      Optional<Node> one, List<TopicSum> topics, ConsoleUser user, QueryParameters query) {
     return user.caller().isLimited()
         ? ofTopics(one, largest(topics), user, query).thenApply(MetricsSeries::total)
         : history(one, user, query, "");
   }
 
-  private static List<TopicRow> largest(List<TopicRow> topics) {
+  private static List<TopicSum> largest(List<TopicSum> topics) {
     return topics.stream()
-        .sorted(Comparator.comparingLong(TopicRow::messages).reversed())
+        .sorted(Comparator.comparingLong(TopicSum::messages).reversed())
         .limit(TOPICS_MAX)
         .toList();
   }
@@ -96,7 +96,7 @@ final class Graphs {
 
   /** A sparkline for each of up to {@link #TOPICS_MAX} topics. */
   CompletionStage<MetricsSeries> ofTopics(
-      Optional<Node> one, List<TopicRow> rows, ConsoleUser user, QueryParameters query) {
+      Optional<Node> one, List<TopicSum> rows, ConsoleUser user, QueryParameters query) {
     if (rows.isEmpty()) {
       return completedFuture(MetricsSeries.sum(List.of()));
     }

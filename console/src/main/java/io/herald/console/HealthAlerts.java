@@ -3,14 +3,14 @@ package io.herald.console;
 import static io.herald.console.Paths.channel;
 import static io.herald.console.Paths.topic;
 
-import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.ClusterCounters.NodeRow;
-import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.DiskUsage;
 import io.herald.http.response.MemberResponse;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.TopicSum;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -74,13 +74,13 @@ final class HealthAlerts {
     }
     cluster.replicationAlerts().forEach(text -> found.add(urgent(NODES, "%s", text)));
     addNodes(snapshot, cluster, found);
-    List<ChannelRow> channels =
+    List<ChannelSum> channels =
         snapshot.topics().stream().flatMap(topic -> topic.channels().stream()).toList();
     warnings.forEach(
         each -> found.add(new Alert(each.isUrgent(), each.text(), path(each, channels), true)));
     snapshot.topics().stream()
         .filter(topic -> topic.channels().isEmpty() && topic.waiting() > 0)
-        .sorted(Comparator.comparingLong(TopicRow::waiting).reversed())
+        .sorted(Comparator.comparingLong(TopicSum::waiting).reversed())
         .limit(NAMED_MAX)
         .forEach(topic -> found.add(kept(topic)));
     found.sort(Comparator.comparing(Alert::isUrgent).reversed());
@@ -88,7 +88,7 @@ final class HealthAlerts {
   }
 
   /** The page on which an operator can act on the warning. */
-  private static String path(ChannelWarning warning, List<ChannelRow> channels) {
+  private static String path(ChannelWarning warning, List<ChannelSum> channels) {
     if (warning.topic().isEmpty()) {
       return "topics?sort=waiting&descending=true";
     }
@@ -144,7 +144,7 @@ final class HealthAlerts {
   }
 
   private static void addStorage(
-      NodeRow node, String name, List<TopicRow> topics, List<Alert> found) {
+      NodeRow node, String name, List<TopicSum> topics, List<Alert> found) {
     String path = Paths.node(node.node());
     if (!node.archiveError().isEmpty()) {
       found.add(urgent(path, "Node %s has an archive error: %s.", name, node.archiveError()));
@@ -153,7 +153,7 @@ final class HealthAlerts {
     long min = node.disk().minFreeBytes();
     if (DiskUsage.isLow(free, min)) {
       String largest =
-          DiskUsage.largest(topics, TopicRow::diskBytes).stream()
+          DiskUsage.largest(topics, TopicSum::diskBytes).stream()
               .map(
                   each ->
                       String.format(
@@ -170,7 +170,7 @@ final class HealthAlerts {
   }
 
   /** The page for redriving dead letters: their source channel, if the topic name identifies it. */
-  private static Optional<String> source(String deadLetterTopic, List<ChannelRow> channels) {
+  private static Optional<String> source(String deadLetterTopic, List<ChannelSum> channels) {
     return channels.stream()
         .filter(
             each ->
@@ -189,7 +189,7 @@ final class HealthAlerts {
     return age.toHours() > 0 ? count(age.toHours(), "hour") : count(age.toMinutes(), "minute");
   }
 
-  private static Alert kept(TopicRow topic) {
+  private static Alert kept(TopicSum topic) {
     return other(
         topic(topic.topic()),
         "%s is holding %s until it has a channel.",

@@ -1,13 +1,13 @@
 package io.herald.console;
 
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.Nodes.Gathered;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.stats.ChannelSum;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -53,7 +53,7 @@ final class HealthMonitor {
     return Diagnosis.of(states(snapshot, row -> row.isSelectedBy(topic, channel)), Instant.now());
   }
 
-  private List<ChannelState> states(ClusterCounters snapshot, Predicate<ChannelRow> isSelected) {
+  private List<ChannelState> states(ClusterCounters snapshot, Predicate<ChannelSum> isSelected) {
     return snapshot.states(isSelected, nodes.names(), !nodes.hidden().isEmpty());
   }
 

@@ -36,6 +36,7 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.response.Responses;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.stats.TopicPart;
 import io.herald.lookup.registry.Directory.NodeResponse;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ChannelName;
@@ -296,7 +297,7 @@ record NsqadminApi(
   private static Map<String, Counter> counters(Gathered<Observation> all, ConsoleUser user) {
     Map<String, Counter> counters = new TreeMap<>();
     for (Map.Entry<Node, Observation> seen : all.answers().entrySet()) {
-      for (NodeCounters.TopicCounters topic : seen.getValue().now().topics()) {
+      for (TopicPart topic : seen.getValue().now().topics()) {
         if (user.maySee(topic.topicName())) {
           user.memory().take(COUNTER_BYTES * topic.channels().size());
           for (ChannelPart channel : topic.channels()) {

@@ -1,11 +1,11 @@
 package io.herald.console;
 
 import static io.herald.broker.stats.Count.*;
+import static io.herald.broker.stats.Count.BACKEND_DEPTH;
 import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.toList;
 
 import com.fasterxml.jackson.annotation.JsonAnyGetter;
-import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
@@ -18,18 +18,20 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.stats.Counts;
 import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.response.HeraldJson;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.TopicPart;
+import io.herald.http.stats.TopicSum;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
 /**
- * The responses of the nsqadmin API, and its rules for aggregating node statistics. Has no side
- * effects.
+ * The responses of the nsqadmin API. Has no side effects.
  *
  * <p>A record's components are the JSON fields. Go serializes a list that was never appended to as
  * null, and scripts rely on that.
@@ -126,9 +128,9 @@ final class NsqadminResponses {
    */
   static List<TopicStats> topics(JsonNode stats, String node, String hostname, long nowSeconds) {
     for (JsonNode topic : stats.path("topics")) {
-      complete(topic, node, hostname);
+      completeLatency(topic);
       for (JsonNode channel : topic.path("channels")) {
-        complete(channel, node, hostname).set("topic_name", topic.path("topic_name"));
+        completeLatency(channel);
         for (JsonNode client : channel.path("clients")) {
           long seconds = nowSeconds - client.path("connect_ts").asLong();
           ((ObjectNode) client)
@@ -137,12 +139,13 @@ final class NsqadminResponses {
         }
       }
     }
-    JsonNode topics = stats.path("topics"); // null if the node does not have the requested topic
-    return topics.isArray() ? List.of(STATS.convertValue(topics, TopicStats[].class)) : List.of();
+    List<TopicStats> topics = new ArrayList<>();
+    stats.path("topics").forEach(topic -> topics.add(TopicStats.read(topic, node, hostname)));
+    return topics;
   }
 
-  /** Adds the fields that nsqadmin derives from a topic's or channel's counters. */
-  private static ObjectNode complete(JsonNode of, String node, String hostname) {
+  /** Adds the fields that nsqadmin derives from a topic's or channel's latency. */
+  private static void completeLatency(JsonNode of) {
     ObjectNode latency = ((ObjectNode) of).withObject("/e2e_processing_latency");
     for (JsonNode percentile : latency.path("percentiles")) {
       long nanos = percentile.path("value").asLong();
@@ -152,11 +155,6 @@ final class NsqadminResponses {
           .put("average", nanos)
           .put("count", latency.path("count").asLong());
     }
-    long backendDepth = of.path("backend_depth").asLong();
-    return ((ObjectNode) of)
-        .put("node", node)
-        .put("hostname", hostname)
-        .put("memory_depth", of.path("depth").asLong() - backendDepth);
   }
 
   /**
@@ -175,31 +173,71 @@ final class NsqadminResponses {
       List<TopicStats> nodes,
       List<ChannelStats> channels,
       boolean isPaused,
-      Latency e2eProcessingLatency) {
+      Latency e2eProcessingLatency,
+      @JsonIgnore TopicSum counted) {
+
+    private static TopicStats of(
+        String node,
+        String hostname,
+        TopicSum sum,
+        List<TopicStats> nodes,
+        List<ChannelStats> channels,
+        Latency latency) {
+      long depth = sum.counts().value(DEPTH);
+      long onDisk = sum.counts().value(BACKEND_DEPTH);
+      return new TopicStats(
+          node,
+          hostname,
+          sum.topic(),
+          depth,
+          depth - onDisk,
+          onDisk,
+          sum.messages(),
+          nodes,
+          channels,
+          sum.isPaused(),
+          latency,
+          sum);
+    }
+
+    private static TopicStats read(JsonNode topic, String node, String hostname) {
+      List<ChannelStats> channels = new ArrayList<>();
+      topic
+          .path("channels")
+          .forEach(each -> channels.add(ChannelStats.read(topic, each, node, hostname)));
+      return of(
+          node,
+          hostname,
+          TopicSum.of(node, TopicPart.read(topic)),
+          null,
+          topic.path("channels").isArray() ? channels : null,
+          Latency.read(topic));
+    }
+
     static TopicStats sum(String topic, List<TopicStats> parts) {
       Map<String, List<ChannelStats>> channels =
           parts.stream()
               .flatMap(part -> each(part.channels))
               .collect(groupingBy(ChannelStats::channelName, LinkedHashMap::new, toList()));
-      return new TopicStats(
+      TopicPart empty = new TopicPart(topic, false, false, new Counts(), 0, List.of());
+      return of(
           parts.isEmpty() ? "" : ALL,
           "",
-          topic,
-          total(parts, TopicStats::depth),
-          total(parts, TopicStats::memoryDepth),
-          total(parts, TopicStats::backendDepth),
-          total(parts, TopicStats::messageCount),
+          parts.stream().map(TopicStats::counted).reduce(TopicSum.of(ALL, empty), TopicSum::plus),
           byHost(parts, TopicStats::hostname),
           orNull(
               channels.values().stream()
                   .map(same -> same.size() == 1 ? same.get(0) : ChannelStats.sum(same))
                   .toList()),
-          parts.stream().anyMatch(TopicStats::isPaused),
           Latency.sum(topic, "", parts.stream().map(TopicStats::e2eProcessingLatency).toList()));
     }
   }
 
-  /** A channel on one node or across all nodes. */
+  /**
+   * A channel on one node or across all nodes.
+   *
+   * @param sources the channel's object in each node's response
+   */
   record ChannelStats(
       String node,
       String hostname,
@@ -209,67 +247,67 @@ final class NsqadminResponses {
       List<ChannelStats> nodes,
       List<ClientStats> clients,
       boolean isPaused,
-      Latency e2eProcessingLatency) {
-    @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
-    static ChannelStats read(JsonNode channel) {
-      ClientStats[] clients = STATS.convertValue(channel.get("clients"), ClientStats[].class);
+      Latency e2eProcessingLatency,
+      @JsonIgnore List<JsonNode> sources) {
+
+    private static ChannelStats read(
+        JsonNode topic, JsonNode channel, String node, String hostname) {
+      String topicName = topic.path("topic_name").asText("");
+      ChannelPart part = ChannelPart.read(topic, channel);
       return new ChannelStats(
-          channel.path("node").asText(),
-          channel.path("hostname").asText(),
-          channel.path("topic_name").asText(""),
+          node,
+          hostname,
+          topicName,
           channel.path("channel_name").asText(""),
-          ChannelCounts.read(channel),
+          new ChannelCounts(ChannelSum.of(node, topicName, part)),
           null,
-          clients == null ? null : List.of(clients),
-          channel.path("paused").asBoolean(),
-          STATS.convertValue(channel.get("e2e_processing_latency"), Latency.class));
+          channel.path("clients").isArray() ? clients(List.of(channel)) : null,
+          part.isPaused(),
+          Latency.read(channel),
+          List.of(channel));
+    }
+
+    private static List<ClientStats> clients(List<JsonNode> channels) {
+      return List.of(STATS.convertValue(ChannelSum.clients(channels), ClientStats[].class));
     }
 
     /** Adds up a channel's parts; there must be at least one. */
     static ChannelStats sum(List<ChannelStats> parts) {
       ChannelStats any = parts.get(0);
+      ChannelSum sum =
+          parts.stream().map(part -> part.counts.sum).reduce(ChannelSum::plus).orElseThrow();
+      List<JsonNode> sources = parts.stream().flatMap(part -> part.sources.stream()).toList();
       return new ChannelStats(
           ALL,
           "",
           any.topicName,
           any.channelName,
-          parts.stream().map(ChannelStats::counts).reduce(ChannelCounts::plus).orElseThrow(),
+          new ChannelCounts(sum),
           byHost(parts, ChannelStats::hostname),
-          byHost(
-              parts.stream().flatMap(part -> each(part.clients)).toList(), ClientStats::hostname),
-          parts.stream().anyMatch(ChannelStats::isPaused),
+          byHost(clients(sources), ClientStats::hostname),
+          sum.isPaused(),
           Latency.sum(
               any.topicName,
               any.channelName,
-              parts.stream().map(ChannelStats::e2eProcessingLatency).toList()));
+              parts.stream().map(ChannelStats::e2eProcessingLatency).toList()),
+          sources);
     }
   }
 
   /** A channel's counters, written with nsqadmin's names and in its order. */
-  record ChannelCounts(
-      @JsonIgnore Counts all, @JsonIgnore long onDisk, @JsonIgnore long consumers) {
-    private static ChannelCounts read(JsonNode channel) {
-      return new ChannelCounts(
-          ChannelPart.countsOf(channel),
-          channel.path("backend_depth").asLong(),
-          channel.path("client_count").asLong());
-    }
-
-    private ChannelCounts plus(ChannelCounts other) {
-      return new ChannelCounts(
-          all.plus(other.all), onDisk + other.onDisk, consumers + other.consumers);
-    }
-
+  record ChannelCounts(@JsonIgnore ChannelSum sum) {
     @JsonAnyGetter
     Map<String, Long> fields() {
+      Counts all = sum.counts();
+      long onDisk = all.value(BACKEND_DEPTH);
       Map<String, Long> fields = new LinkedHashMap<>();
       fields.put(DEPTH.field(), all.value(DEPTH));
       fields.put("memory_depth", all.value(DEPTH) - onDisk);
-      fields.put("backend_depth", onDisk);
+      fields.put(BACKEND_DEPTH.field(), onDisk);
       Stream.of(List.of(IN_FLIGHT, DEFERRED), CHANNEL_COUNTERS, List.of(MESSAGES))
           .flatMap(List::stream)
           .forEach(count -> fields.put(count.field(), all.value(count)));
-      fields.put("client_count", consumers);
+      fields.put("client_count", (long) sum.consumers());
       return fields;
     }
   }
@@ -313,6 +351,10 @@ final class NsqadminResponses {
    */
   record Latency(
       long count, List<Percentile> percentiles, String topic, String channel, String host) {
+    private static Latency read(JsonNode of) {
+      return STATS.convertValue(of.get("e2e_processing_latency"), Latency.class);
+    }
+
     private static Latency sum(String topic, String channel, List<Latency> parts) {
       Map<Double, Percentile> percentiles = new LinkedHashMap<>();
       parts.stream()
@@ -323,7 +365,7 @@ final class NsqadminResponses {
       return parts.isEmpty()
           ? null
           : new Latency(
-              total(parts, Latency::count),
+              parts.stream().mapToLong(Latency::count).sum(),
               orNull(List.copyOf(percentiles.values())),
               topic,
               channel,
@@ -368,10 +410,6 @@ final class NsqadminResponses {
   /** The list, or null if it is empty. */
   static <T> List<T> orNull(List<T> list) {
     return list.isEmpty() ? null : list;
-  }
-
-  private static <T> long total(List<T> parts, ToLongFunction<T> number) {
-    return parts.stream().mapToLong(number).sum();
   }
 
   private static <T> List<T> byHost(List<T> parts, Function<T, String> host) {

@@ -2,6 +2,7 @@ package io.herald.console;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.http.stats.ChannelSum;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 
@@ -22,7 +23,7 @@ final class Paths {
     return "topics/" + encode(name);
   }
 
-  static String channel(ClusterCounters.ChannelRow row) {
+  static String channel(ChannelSum row) {
     return channel(row.topic(), row.channel());
   }
 

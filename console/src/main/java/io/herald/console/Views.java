@@ -13,9 +13,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.console.AuditTrail.Action;
 import io.herald.console.AuditTrail.Entry;
-import io.herald.console.ClusterCounters.ChannelRow;
 import io.herald.console.ClusterCounters.NodeRow;
-import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.MessageViews.Messages;
@@ -31,6 +29,8 @@ import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.TopicSum;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -59,21 +59,21 @@ final class Views {
   /** Heap for one topic or channel, which a view retains while it waits for other responses. */
   private static final int ROW_BYTES = 256;
 
-  private static final Map<String, Comparator<TopicRow>> TOPIC_ORDERS =
+  private static final Map<String, Comparator<TopicSum>> TOPIC_ORDERS =
       Map.of(
           "oldest",
               Comparator.comparingLong(
                   topic -> topic.oldestAt() == 0 ? Long.MIN_VALUE : -topic.oldestAt()),
-          "topic", Comparator.comparing(TopicRow::topic),
-          "published", Comparator.comparingDouble(TopicRow::publishedPerSecond),
-          "finished", Comparator.comparingDouble(TopicRow::finishedPerSecond),
-          "waiting", Comparator.comparingLong(TopicRow::waiting),
-          "in_flight", Comparator.comparingLong(TopicRow::inFlight),
-          "deferred", Comparator.comparingLong(TopicRow::deferred),
-          "consumers", Comparator.comparingInt(TopicRow::consumers),
+          "topic", Comparator.comparing(TopicSum::topic),
+          "published", Comparator.comparingDouble(TopicSum::publishedPerSecond),
+          "finished", Comparator.comparingDouble(TopicSum::finishedPerSecond),
+          "waiting", Comparator.comparingLong(TopicSum::waiting),
+          "in_flight", Comparator.comparingLong(TopicSum::inFlight),
+          "deferred", Comparator.comparingLong(TopicSum::deferred),
+          "consumers", Comparator.comparingInt(TopicSum::consumers),
           "size",
-              Comparator.comparingLong(TopicRow::diskBytes)
-                  .thenComparingLong(TopicRow::storedBytes));
+              Comparator.comparingLong(TopicSum::diskBytes)
+                  .thenComparingLong(TopicSum::storedBytes));
 
   private final Nodes nodes;
   private final MessageViews messageViews;
@@ -242,18 +242,18 @@ final class Views {
       long connections,
       int consumers) {
     static Totals of(ClusterCounters snapshot) {
-      List<TopicRow> topics = snapshot.topics();
+      List<TopicSum> topics = snapshot.topics();
       return new Totals(
           topics.size(),
           topics.stream().mapToLong(topic -> topic.channels().size()).sum(),
-          topics.stream().mapToLong(TopicRow::messages).sum(),
-          topics.stream().mapToLong(TopicRow::waiting).sum(),
-          topics.stream().mapToLong(TopicRow::inFlight).sum(),
-          topics.stream().mapToLong(TopicRow::deferred).sum(),
+          topics.stream().mapToLong(TopicSum::messages).sum(),
+          topics.stream().mapToLong(TopicSum::waiting).sum(),
+          topics.stream().mapToLong(TopicSum::inFlight).sum(),
+          topics.stream().mapToLong(TopicSum::deferred).sum(),
           snapshot.total(NodeRow::publishedPerSecond),
           snapshot.total(NodeRow::finishedPerSecond),
           snapshot.nodes().stream().mapToLong(NodeRow::connections).sum(),
-          topics.stream().mapToInt(TopicRow::consumers).sum());
+          topics.stream().mapToInt(TopicSum::consumers).sum());
     }
   }
 
@@ -262,7 +262,7 @@ final class Views {
       String cluster,
       Totals totals,
       List<Alert> concerns,
-      List<TopicRow> busiest,
+      List<TopicSum> busiest,
       List<NodeRow> nodes,
       List<MemberResponse> silent,
       MetricsSeries history,
@@ -296,7 +296,7 @@ final class Views {
         .toList();
   }
 
-  private static List<TopicRow> busiest(List<TopicRow> topics) {
+  private static List<TopicSum> busiest(List<TopicSum> topics) {
     return topics.stream()
         .filter(topic -> topic.publishedPerSecond() + topic.finishedPerSecond() > 0)
         .sorted(
@@ -314,7 +314,7 @@ final class Views {
    */
   private record Topics(
       int total,
-      List<TopicRow> rows,
+      List<TopicSum> rows,
       List<Unseen> unseen,
       int unseenTotal,
       MetricsSeries history,
@@ -328,7 +328,7 @@ final class Views {
   private record Unseen(String topic, Set<String> nodes) {}
 
   private List<Unseen> unseen(ClusterCounters snapshot, ConsoleUser user) {
-    Set<String> seen = snapshot.topics().stream().map(TopicRow::topic).collect(Collectors.toSet());
+    Set<String> seen = snapshot.topics().stream().map(TopicSum::topic).collect(Collectors.toSet());
     Set<String> silent =
         snapshot.problems().stream()
             .filter(each -> !each.hasResponded())
@@ -365,21 +365,21 @@ final class Views {
 
   private CompletionStage<Topics> topics(ConsoleUser user, QueryParameters query) {
     String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
-    Comparator<TopicRow> order =
+    Comparator<TopicSum> order =
         Optional.ofNullable(TOPIC_ORDERS.get(query.find("sort").orElse("topic")))
             .orElseThrow(() -> HttpError.invalid("sort: must be one of " + TOPIC_ORDERS.keySet()));
-    Comparator<TopicRow> asked = query.isTrue("descending") ? order.reversed() : order;
+    Comparator<TopicSum> asked = query.isTrue("descending") ? order.reversed() : order;
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     long limit = query.number("limit", 1, ROWS_MAX, ROWS_DEFAULT);
     return snapshot(user)
         .thenCompose(
             snapshot -> {
-              List<TopicRow> all = new ArrayList<>(snapshot.topics()); // sorted by name
+              List<TopicSum> all = new ArrayList<>(snapshot.topics()); // sorted by name
               if (!filter.isEmpty()) {
                 all.removeIf(row -> !row.topic().toLowerCase(Locale.ROOT).contains(filter));
               }
               all.sort(asked);
-              List<TopicRow> rows = all.stream().skip(offset).limit(limit).toList();
+              List<TopicSum> rows = all.stream().skip(offset).limit(limit).toList();
               List<Unseen> unseen =
                   unseen(snapshot, user).stream()
                       .filter(each -> each.topic().toLowerCase(Locale.ROOT).contains(filter))
@@ -406,9 +406,9 @@ final class Views {
    * @param parts each node's part of the topic
    */
   private record TopicPage(
-      TopicRow topic,
+      TopicSum topic,
       List<String> nsqds,
-      Map<String, TopicRow> parts,
+      Map<String, TopicSum> parts,
       MetricsSeries history,
       Map<String, JsonNode> descriptions,
       Optional<Messages> messages,
@@ -450,7 +450,7 @@ final class Views {
     return snapshot(user).thenCompose(seen -> messageViews.publishers(user, topic));
   }
 
-  private TopicRow row(ClusterCounters snapshot, String name) {
+  private TopicSum row(ClusterCounters snapshot, String name) {
     return snapshot.topics().stream()
         .filter(each -> each.topic().equals(name))
         .findFirst()
@@ -504,11 +504,11 @@ final class Views {
    * @param counters the fields of {@code channel} that the page displays generically
    */
   private record ChannelPage(
-      ChannelRow channel,
+      ChannelSum channel,
       Optional<Diagnosis> diagnosis,
       List<String> counters,
       List<String> nsqds,
-      Map<String, ChannelRow> parts,
+      Map<String, ChannelSum> parts,
       MetricsSeries history,
       int consumers,
       List<JsonNode> clients,
@@ -534,7 +534,7 @@ final class Views {
             done -> {
               ClusterCounters snapshot = now(seen);
               String found = "/topics/0/channels/0";
-              List<JsonNode> clients = Nodes.elements(now(stats), found + "/clients");
+              List<JsonNode> clients = clients(now(stats), found);
               clients.sort(order(sort, isDescending));
               return new ChannelPage(
                   row(row(snapshot, topic), channel)
@@ -569,7 +569,7 @@ final class Views {
                       && nodes.hidden().isEmpty()
                       && cluster.get().unavailableGroups().isEmpty();
               if (hasAll && !topic.isEmpty()) {
-                TopicRow found = row(snapshot, topic);
+                TopicSum found = row(snapshot, topic);
                 if (!channel.isEmpty() && row(found, channel).isEmpty()) {
                   throw new HttpError(404, "CHANNEL_NOT_FOUND");
                 }
@@ -578,6 +578,13 @@ final class Views {
               return new Diagnosis.Listing(
                   diagnoses, hasAll && diagnoses.stream().allMatch(Diagnosis::isComplete));
             });
+  }
+
+  /** A channel's consumers, each with the name of a node that delivers to it. */
+  private static List<JsonNode> clients(Gathered<JsonNode> stats, String channel) {
+    stats.answers().forEach((node, answer) -> answer.at(channel + "/clients").forEach(node::mark));
+    return ChannelSum.clients(
+        stats.answers().values().stream().map(each -> each.at(channel)).toList());
   }
 
   /** A channel's exact latencies on each node, if they are measured. */
@@ -593,13 +600,13 @@ final class Views {
     return latencies;
   }
 
-  private static Optional<ChannelRow> row(TopicRow topic, String channel) {
+  private static Optional<ChannelSum> row(TopicSum topic, String channel) {
     return topic.channels().stream().filter(each -> each.channel().equals(channel)).findFirst();
   }
 
-  private static Map<String, ChannelRow> parts(
+  private static Map<String, ChannelSum> parts(
       ClusterCounters snapshot, String topic, String channel) {
-    Map<String, ChannelRow> byNode = new TreeMap<>();
+    Map<String, ChannelSum> byNode = new TreeMap<>();
     snapshot
         .parts(topic)
         .forEach((node, part) -> row(part, channel).ifPresent(row -> byNode.put(node, row)));
@@ -664,7 +671,7 @@ final class Views {
       JsonNode memory,
       JsonNode logLevel,
       int total,
-      List<TopicRow> topics,
+      List<TopicSum> topics,
       MetricsSeries history,
       List<Problem> problems) {
     /** The page of a member that cannot be queried, because it has stopped or crashed. */
@@ -698,7 +705,7 @@ final class Views {
     return snapshot(user)
         .thenCompose(
             snapshot -> {
-              List<TopicRow> topics = snapshot.parts().getOrDefault(name, List.of());
+              List<TopicSum> topics = snapshot.parts().getOrDefault(name, List.of());
               CompletionStage<MetricsSeries> history =
                   graphs.ofNodes(Optional.of(node), topics, user, query);
               return Nodes.all(List.of(history, memory, level))

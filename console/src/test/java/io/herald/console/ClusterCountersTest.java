@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.cluster.membership.ReplicaSummary;
-import io.herald.console.ClusterCounters.TopicRow;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.HealthAlerts.Alert;
 import io.herald.console.NodeCounters.Connections;
 import io.herald.console.NodeCounters.Disk;
-import io.herald.console.NodeCounters.TopicCounters;
 import io.herald.console.Nodes.Gathered;
 import io.herald.console.Nodes.Node;
 import io.herald.console.Nodes.Problem;
@@ -20,6 +18,9 @@ import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MemberResponse;
+import io.herald.http.stats.Rates;
+import io.herald.http.stats.TopicPart;
+import io.herald.http.stats.TopicSum;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -32,15 +33,15 @@ class ClusterCountersTest {
   private static final Node TWO = new Node("two:4151", "two", 4151, "1.3.0", false, true);
 
   /** A topic with one channel. */
-  private static TopicCounters topic(String name, long published, long depth, int consumers) {
+  private static TopicPart topic(String name, long published, long depth, int consumers) {
     return topic(name, published, channel("ch", depth, published, 0, consumers));
   }
 
-  private static TopicCounters topic(String name, long published, ChannelPart channel) {
+  private static TopicPart topic(String name, long published, ChannelPart channel) {
     Counts counts = new Counts();
     counts.set(Count.MESSAGES, published);
     counts.set(Count.STORED_BYTES, 100);
-    return new TopicCounters(name, false, false, counts, 1, List.of(channel));
+    return new TopicPart(name, false, false, counts, 1, List.of(channel));
   }
 
   /** A channel of a node that does not count FINs. */
@@ -57,7 +58,7 @@ class ClusterCountersTest {
             .put("client_count", consumers));
   }
 
-  private static NodeCounters node(TopicCounters... topics) {
+  private static NodeCounters node(TopicPart... topics) {
     return new NodeCounters(
         "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", "");
   }
@@ -71,7 +72,7 @@ class ClusterCountersTest {
     Observation one = new Observation(node(topic("t", 300, 4, 1)), node(topic("t", 100, 4, 1)), 10);
     Observation two = new Observation(node(topic("t", 50, 6, 0)), node(topic("t", 0, 0, 0)), 5);
 
-    TopicRow row = snapshot(Map.of(ONE, one, TWO, two)).topics().get(0);
+    TopicSum row = snapshot(Map.of(ONE, one, TWO, two)).topics().get(0);
 
     assertThat(row.waiting()).isEqualTo(10);
     assertThat(row.consumers()).isEqualTo(1);
@@ -96,7 +97,7 @@ class ClusterCountersTest {
             NodeCounters.class);
     Observation seen = new Observation(node, node, 0);
 
-    TopicRow topic = snapshot(Map.of(ONE, seen, TWO, seen)).topics().get(0);
+    TopicSum topic = snapshot(Map.of(ONE, seen, TWO, seen)).topics().get(0);
 
     assertThat(HeraldJson.text(topic.channels().get(0)))
         .contains("\"paused\":true", "\"waiting\":4", "\"in_flight\":6", "\"deferred\":8")
@@ -111,20 +112,20 @@ class ClusterCountersTest {
   @Test
   void omitsInvalidNames() {
     NodeCounters node = node(topic("no topic", 1, 1, 1), topic(null, 1, 1, 1), topic("t", 1, 1, 1));
-    assertThat(node.topics()).extracting(TopicCounters::topicName).containsExactly("t");
+    assertThat(node.topics()).extracting(TopicPart::topicName).containsExactly("t");
   }
 
   @Test
   void withoutAnOlderObservationThereIsNoRate() {
     NodeCounters now = node(topic("t", 300, 4, 1));
     ClusterCounters snapshot = snapshot(Map.of(ONE, new Observation(now, now, 0)));
-    assertThat(snapshot.topics().get(0).publishedPerSecond()).isEqualTo(ClusterCounters.UNKNOWN);
-    assertThat(snapshot.nodes().get(0).publishedPerSecond()).isEqualTo(ClusterCounters.UNKNOWN);
+    assertThat(snapshot.topics().get(0).publishedPerSecond()).isEqualTo(Rates.UNKNOWN);
+    assertThat(snapshot.nodes().get(0).publishedPerSecond()).isEqualTo(Rates.UNKNOWN);
   }
 
   @Test
   void inheritedCountersDoNotCountTowardTheRate() {
-    TopicCounters moved = topic("t", 9000, 0, 1);
+    TopicPart moved = topic("t", 9000, 0, 1);
     moved.counts().set(Count.INHERITED, 9000);
     Observation seen = new Observation(node(moved), node(), 2);
     assertThat(snapshot(Map.of(ONE, seen)).topics().get(0).publishedPerSecond()).isZero();
@@ -245,7 +246,7 @@ class ClusterCountersTest {
   @Test
   void deadLettersLinkToTheirSourceChannel() {
     ChannelPart letters = channel("redrive", 5, 5, 0, 0);
-    TopicCounters dead = topic("orders.ch.dead", 5, letters);
+    TopicPart dead = topic("orders.ch.dead", 5, letters);
     assertThat(concerns(node(topic("orders", 1, 0, 1), dead)).path())
         .isEqualTo("topics/orders/ch?tab=dead");
   }
@@ -285,7 +286,7 @@ class ClusterCountersTest {
   void reportsAChannelBeforeItExpires() {
     long expires = Instant.parse("2026-12-29T08:00:30Z").getEpochSecond() * 1_000_000_000;
     ChannelPart unused = channel("old", 0, 5, expires, 0);
-    TopicCounters topic = topic("orders", 5, unused);
+    TopicPart topic = topic("orders", 5, unused);
     assertThat(concerns(node(topic)))
         .isEqualTo(
             new Alert(
@@ -310,13 +311,13 @@ class ClusterCountersTest {
 
   @Test
   void aLowDiskNamesTheTopicsThatAreLargestOnDisk() {
-    TopicCounters compressed = topic("logs", 0, 0, 0);
+    TopicPart compressed = topic("logs", 0, 0, 0);
     compressed.counts().set(Count.STORED_BYTES, 900 << 20);
     compressed.counts().set(Count.DISK_BYTES, 9 << 20);
-    TopicCounters plain = topic("photos", 0, 0, 0);
+    TopicPart plain = topic("photos", 0, 0, 0);
     plain.counts().set(Count.STORED_BYTES, 50 << 20);
     plain.counts().set(Count.DISK_BYTES, 50 << 20);
-    List<TopicCounters> topics = List.of(compressed, plain, topic("remote", 0, 0, 0));
+    List<TopicPart> topics = List.of(compressed, plain, topic("remote", 0, 0, 0));
     NodeCounters low = new NodeCounters("", "OK", 0, topics, null, new Disk(3, 2), "", "");
     assertThat(concerns(low).text()).endsWith("Largest topics: photos (50 MiB), logs (9 MiB).");
   }

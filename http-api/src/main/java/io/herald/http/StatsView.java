@@ -245,8 +245,10 @@ record StatsView(
       json.writeStringField("topic_name", topic.name().value());
       writeArray("channels", Optional.of(view.channels(topic)), each -> writeChannel(topic, each));
       write(topic, DEPTH);
-      json.writeNumberField("backend_depth", topic.backendDepth());
-      write(topic, MESSAGES, MESSAGE_BYTES);
+      json.writeNumberField(Count.BACKEND_DEPTH.field(), topic.backendDepth());
+      long messages = topic.total(MESSAGES);
+      json.writeNumberField(MESSAGES.field(), messages);
+      write(topic, MESSAGE_BYTES);
       json.writeBooleanField("paused", topic.paused());
       writeLatency("e2e_processing_latency", topic.latency());
       json.writeNumberField("partitions", topic.partitionCount()); // not in nsqd
@@ -254,22 +256,23 @@ record StatsView(
       if (topic.totalPartitions() > 0) {
         json.writeNumberField("total_partitions", topic.totalPartitions());
       }
-      if (topic.value(INHERITED) > 0) {
-        write(topic, INHERITED);
-      }
+      writeInherited(topic.inherited(messages));
       if (topic.ordered()) {
         json.writeBooleanField("ordered", true);
       }
     }
 
     private void writeChannel(TopicStats topic, ChannelStats channel) throws IOException {
-      List<ClientStats> clients = List.copyOf(channel.clients());
+      Map<Long, ClientStats> clients = channel.clientsById();
+      long messages = channel.total(MESSAGES);
       json.writeStringField("channel_name", channel.name().value());
       long depth = channel.total(DEPTH);
       long blocked = Math.min(depth, channel.total(BLOCKED_DEPTH)); // not updated atomically
       json.writeNumberField(DEPTH.field(), depth - blocked);
-      json.writeNumberField("backend_depth", Math.max(0, channel.backendDepth() - blocked));
-      write(channel, IN_FLIGHT, DEFERRED, MESSAGES);
+      json.writeNumberField(
+          Count.BACKEND_DEPTH.field(), Math.max(0, channel.backendDepth() - blocked));
+      write(channel, IN_FLIGHT, DEFERRED);
+      json.writeNumberField(MESSAGES.field(), messages);
       writeDeliveries(channel);
       for (Count count : CHANNEL_COUNTERS) {
         write(channel, count);
@@ -277,20 +280,30 @@ record StatsView(
       json.writeNumberField("client_count", clients.size());
       writeArray(
           "clients",
-          view.includeClients() ? Optional.of(clients) : Optional.empty(),
+          view.includeClients() ? Optional.of(clients.values()) : Optional.empty(),
           this::writeClient);
       json.writeBooleanField("paused", channel.paused());
       writeLatency("e2e_processing_latency", channel.latency());
       writeChannelExtensions(topic, channel, blocked);
+      writeInherited(channel.inherited(messages));
+      if (topic.totalPartitions() > 0 && !clients.isEmpty()) {
+        json.writeObjectField(ChannelPart.CLIENT_IDS, clients.keySet());
+      }
+    }
+
+    private void writeInherited(long messages) throws IOException {
+      if (messages > 0) {
+        json.writeNumberField(INHERITED.field(), messages);
+      }
     }
 
     /** Adds the fields of a channel that nsqd does not have. */
     private void writeChannelExtensions(TopicStats topic, ChannelStats channel, long blocked)
         throws IOException {
       write(channel, DROPPED, DEAD_LETTERED, EXPIRED, GAVE_UP, FINISHED, OLDEST);
-      json.writeNumberField("backlog_bytes", topic.backlogBytes(channel));
+      json.writeNumberField(Count.BACKLOG_BYTES.field(), topic.backlogBytes(channel));
       if (channel.partitions(Priority.LOW).findAny().isPresent()) {
-        json.writeNumberField("overflow_depth", channel.overflowDepth());
+        json.writeNumberField(Count.OVERFLOW_DEPTH.field(), channel.overflowDepth());
       }
       if (blocked > 0) {
         json.writeNumberField(BLOCKED_DEPTH.field(), blocked);

@@ -80,7 +80,7 @@ final class PublishCommand extends Tool {
   }
 
   @Override
-  int run() throws InterruptedException {
+  protected int run() throws InterruptedException {
     topic = named == null ? topic : named;
     require(!topic.isEmpty(), "--topic required");
     byte[] separator = delimiter.getBytes(UTF_8);

@@ -110,7 +110,7 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
   }
 
   @Override
-  int run() throws InterruptedException {
+  protected int run() throws InterruptedException {
     from.check();
     settings =
         from.connect(

@@ -41,7 +41,7 @@ final class TailCommand extends Tool {
   }
 
   @Override
-  int run() throws InterruptedException {
+  protected int run() throws InterruptedException {
     if (count > 0) {
       input.atMost(count);
     }

@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
  * local node.
  */
 @Command
-abstract class Tool implements Callable<Integer> {
+public abstract class Tool implements Callable<Integer> {
   /** The exit code that the NSQ utilities use for all errors. */
   static final int FAILED = 1;
 
@@ -35,7 +35,7 @@ abstract class Tool implements Callable<Integer> {
    * @param err standard error
    * @param nsqVersion the NSQ release that the tools are compatible with
    */
-  record Console(InputStream in, PrintStream out, PrintStream err, String nsqVersion) {}
+  public record Console(InputStream in, PrintStream out, PrintStream err, String nsqVersion) {}
 
   @Spec private CommandSpec spec;
 
@@ -44,12 +44,12 @@ abstract class Tool implements Callable<Integer> {
 
   private final Console console;
 
-  Tool(Console console) {
+  protected Tool(Console console) {
     this.console = console;
   }
 
   /** Runs until it is done or stopped; returns the exit code. */
-  abstract int run() throws Exception;
+  protected abstract int run() throws Exception;
 
   @Override
   public final Integer call() throws Exception {
@@ -67,7 +67,7 @@ abstract class Tool implements Callable<Integer> {
     }
   }
 
-  Console console() {
+  protected Console console() {
     return console;
   }
 
@@ -85,7 +85,7 @@ abstract class Tool implements Callable<Integer> {
   }
 
   /** Prints the reason, and returns the exit code. */
-  final int failed(String reason) {
+  protected final int failed(String reason) {
     log(reason);
     return FAILED;
   }

@@ -17,7 +17,6 @@ import java.io.InputStream;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -35,39 +34,59 @@ public final class Tools {
   /** The class of {@code herald pubsub}, the only tool that the help lists. */
   public static final Class<?> PUBSUB = PubsubCommand.class;
 
-  private static final Map<String, Function<Console, Tool>> BY_NAME = new LinkedHashMap<>();
-
-  static {
-    BY_NAME.put(
-        "pubsub", console -> new PubsubCommand(console, BrokerOptions.of(new ServerOptions())));
-    BY_NAME.put("nsq_tail", TailCommand::new);
-    BY_NAME.put("nsq_stat", StatCommand::new);
-    BY_NAME.put("to_nsq", PublishCommand::new);
-    BY_NAME.put("nsq_pubsub", console -> new PubsubCommand(console, new BrokerOptions()));
-    BY_NAME.put("nsq_to_file", ToFileCommand::new);
-    BY_NAME.put("nsq_to_http", ToHttpCommand::new);
-    BY_NAME.put("nsq_to_nsq", ToNsqCommand::new);
-  }
+  private static final List<String> NAMES =
+      List.of(
+          "pubsub",
+          "nsq_tail",
+          "nsq_stat",
+          "to_nsq",
+          "nsq_pubsub",
+          "nsq_to_file",
+          "nsq_to_http",
+          "nsq_to_nsq");
 
   private final Console console;
+  private final Function<Console, Tool> nsqStat;
 
-  /** {@code nsqVersion} is the NSQ release that the tools are compatible with. */
-  public Tools(InputStream in, PrintStream out, PrintStream err, String nsqVersion) {
-    console = new Console(in, out, err, nsqVersion);
+  /**
+   * Creates the tools.
+   *
+   * @param nsqVersion the NSQ release that the tools are compatible with
+   * @param nsqStat creates {@code nsq_stat}, which sums statistics with the server's code
+   */
+  public Tools(
+      InputStream in,
+      PrintStream out,
+      PrintStream err,
+      String nsqVersion,
+      Function<Console, Tool> nsqStat) {
+    this.console = new Console(in, out, err, nsqVersion);
+    this.nsqStat = nsqStat;
   }
 
   public static boolean isCalledBy(String... arguments) {
-    return arguments.length > 0 && BY_NAME.containsKey(arguments[0]);
+    return arguments.length > 0 && NAMES.contains(arguments[0]);
   }
 
   /** The names of all tools. */
   public static List<String> names() {
-    return List.copyOf(BY_NAME.keySet());
+    return NAMES;
   }
 
   /** The tool with this name, which must be one that {@link #isCalledBy} accepts. */
   public CommandLine named(String name) {
-    Tool tool = BY_NAME.get(name).apply(console);
+    Tool tool =
+        switch (name) {
+          case "pubsub" -> new PubsubCommand(console, BrokerOptions.of(new ServerOptions()));
+          case "nsq_tail" -> new TailCommand(console);
+          case "nsq_stat" -> nsqStat.apply(console);
+          case "to_nsq" -> new PublishCommand(console);
+          case "nsq_pubsub" -> new PubsubCommand(console, new BrokerOptions());
+          case "nsq_to_file" -> new ToFileCommand(console);
+          case "nsq_to_http" -> new ToHttpCommand(console);
+          case "nsq_to_nsq" -> new ToNsqCommand(console);
+          default -> throw new IllegalArgumentException("unknown tool: " + name);
+        };
     CommandLine command =
         PartOptions.commandLine(tool).setOverwrittenOptionsAllowed(true); // as Go does
     command.getCommandSpec().name(name).usageMessage().hidden(tool.isOriginal());
@@ -122,7 +141,7 @@ public final class Tools {
     }
 
     @Override
-    int run() throws InterruptedException {
+    protected int run() throws InterruptedException {
       return PipeRun.run(console().err(), input, List.of(), output);
     }
   }
@@ -167,7 +186,7 @@ public final class Tools {
     }
 
     @Override
-    int run() throws InterruptedException {
+    protected int run() throws InterruptedException {
       require(!lookupTimeout.isZero(), "--http-client-request-timeout should be positive");
       configureLog();
       input.lookupTimeout(lookupTimeout);
@@ -235,7 +254,7 @@ public final class Tools {
     }
 
     @Override
-    int run() throws InterruptedException {
+    protected int run() throws InterruptedException {
       require(!brokers.isEmpty() || !lookups.isEmpty(), "--destination-nsqd-tcp-address required");
       List<Step> steps = rules.isEmpty() ? List.of() : List.of(rules);
       TopicOutput output =

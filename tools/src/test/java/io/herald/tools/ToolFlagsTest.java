@@ -3,7 +3,6 @@ package io.herald.tools;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.testkit.FreePort;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import java.io.ByteArrayOutputStream;
@@ -27,7 +26,8 @@ final class ToolFlagsTest {
           InputStream.nullInputStream(),
           new PrintStream(out, true, UTF_8),
           new PrintStream(err, true, UTF_8),
-          "1.3.0");
+          "1.3.0",
+          TailCommand::new);
 
   private int run(String... arguments) {
     CommandLine tool = tools.named(arguments[0]);
@@ -71,30 +71,16 @@ final class ToolFlagsTest {
 
   @Test
   void errorMessagesMatchTheOriginals() {
-    assertThat(run("nsq_stat", "--topic=t")).isEqualTo(1);
+
     assertThat(run("nsq_tail", "--topic=t")).isEqualTo(1);
     assertThat(run("to_nsq", "--topic=t", "--delimiter=ab")).isEqualTo(1);
     assertThat(
             err.toString(UTF_8).replaceAll("(?m)^\\d{4}/\\d\\d/\\d\\d \\d\\d:\\d\\d:\\d\\d ", ""))
         .isEqualTo(
             """
-            --topic and --channel are required
             --nsqd-tcp-address or --lookupd-http-address required
             --delimiter must be a single byte
             """);
-  }
-
-  @Test
-  void anUnreachableServerIsNamed() {
-    String unusedAddress = FreePort.address();
-    String topic = "--topic=t";
-    assertThat(run("nsq_stat", topic, "--channel=c", "--nsqd-http-address=" + unusedAddress))
-        .isEqualTo(1);
-    assertThat(run("nsq_stat", topic, "--channel=c", "--lookupd-http-address=" + unusedAddress))
-        .isEqualTo(1);
-    assertThat(err.toString(UTF_8).lines())
-        .hasSize(2)
-        .allMatch(line -> line.endsWith(" ERROR: " + unusedAddress + ": Connection refused"));
   }
 
   @Test

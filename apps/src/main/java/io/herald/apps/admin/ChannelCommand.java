@@ -399,22 +399,6 @@ public final class ChannelCommand extends CommandGroup {
           Duration.between(
               Instant.ofEpochSecond(client.path("connect_ts").asLong()), Instant.now()));
     }
-
-    /**
-     * Sums two rows of the same client connection. With a shared store, a connection can have
-     * several rows, because each node reports only the counts for the partitions that it leads.
-     */
-    ClientRow plus(ClientRow other) {
-      return new ClientRow(
-          client,
-          address,
-          ready + other.ready,
-          inFlight + other.inFlight,
-          finished + other.finished,
-          requeued + other.requeued,
-          slow || other.slow,
-          age);
-    }
   }
 
   /** Formats a channel and its clients; {@code parts} contains the channel's statistics by node. */
@@ -425,14 +409,11 @@ public final class ChannelCommand extends CommandGroup {
       parts.forEach((node, part) -> rows.add(ChannelRow.of("  " + node, part)));
     }
     List<String> lines = new ArrayList<>(TextTable.of(rows).lines());
-    Map<String, ClientRow> clients = new LinkedHashMap<>();
-    for (JsonNode client : sum.path("clients")) {
-      ClientRow row = ClientRow.of(client);
-      clients.merge(row.address() + " " + row.client(), row, ClientRow::plus);
-    }
+    List<ClientRow> clients = new ArrayList<>();
+    sum.path("clients").forEach(client -> clients.add(ClientRow.of(client)));
     if (!clients.isEmpty()) {
       lines.add("");
-      lines.addAll(TextTable.of(List.copyOf(clients.values())).lines());
+      lines.addAll(TextTable.of(clients).lines());
     }
     return lines;
   }

@@ -2,14 +2,14 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.ChannelState.Coverage;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.StatsReading;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 
 /** The responses to a request, by node. */
 final class NodeResponses {
@@ -64,24 +64,12 @@ final class NodeResponses {
    */
   List<ChannelState> channels(boolean isOneNode, Map<String, String> names) {
     Coverage coverage = Coverage.of(isOneNode || hasHiddenNodes, isComplete());
-    Map<String, ChannelState> byName = new TreeMap<>();
-    byNode.forEach(
-        (node, stats) -> {
-          for (JsonNode topic : stats.path("topics")) {
-            String name = topic.path("topic_name").asText();
-            String address = topic.path("node").asText(node);
-            for (JsonNode channel : topic.path("channels")) {
-              ChannelPart part = ChannelPart.read(topic, channel);
-              byName
-                  .computeIfAbsent(
-                      name + " " + part.channel(),
-                      any -> new ChannelState(name, new TreeMap<>(), coverage))
-                  .parts()
-                  .put(names.getOrDefault(address, address), part);
-            }
-          }
-        });
-    return List.copyOf(byName.values());
+    return sums().stream().map(sum -> sum.state(names, coverage)).toList();
+  }
+
+  /** The channels in these {@code /stats} responses, without rates. */
+  List<ChannelSum> sums() {
+    return StatsReading.of(byNode, 0).channels(StatsReading.NONE);
   }
 
   /** Deserializes the responses into records. The list is never empty. */

@@ -1,37 +1,51 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.stats.Count;
+import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.StatsReading;
 import java.time.Instant;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /** A channel's counters and clients, from the {@code /stats} of the nodes. */
 final class NodeStats {
   private final NodeResponses responses;
+  private final ChannelSum sum;
   private final Map<String, JsonNode> parts = new LinkedHashMap<>();
 
-  private NodeStats(NodeResponses responses) {
+  private NodeStats(NodeResponses responses, ChannelSum sum) {
     this.responses = responses;
+    this.sum = sum;
+    responses.byNode().forEach(this::addParts);
   }
 
   static NodeStats of(NodeOptions node, Subject subject) throws NodeException {
-    NodeStats stats =
-        new NodeStats(
-            node.ask(subject.at("/stats").with("format", "json").with("include_mem", false)));
-    String place = "/topics/0/channels/0";
-    stats.responses.byNode().forEach((name, answer) -> stats.parts.put(name, answer.at(place)));
-    stats.parts.values().removeIf(JsonNode::isMissingNode);
-    if (stats.parts.isEmpty()) {
-      stats.responses.requireAll();
-      throw node.missing(subject);
+    NodeResponses responses =
+        node.ask(subject.at("/stats").with("format", "json").with("include_mem", false));
+    for (ChannelSum sum : responses.sums()) {
+      if (sum.isSelectedBy(subject.topic(), subject.channel())) {
+        return new NodeStats(responses, sum);
+      }
     }
-    return stats;
+    responses.requireAll();
+    throw node.missing(subject);
+  }
+
+  private void addParts(String node, JsonNode stats) {
+    for (JsonNode topic : stats.path("topics")) {
+      for (JsonNode channel : topic.path("channels")) {
+        if (channel.path("channel_name").asText().equals(sum.channel())) {
+          parts.put(StatsReading.leader(topic, node), channel);
+        }
+      }
+    }
   }
 
   Optional<Diagnosis> diagnosis(NodeOptions node) {
@@ -43,40 +57,23 @@ final class NodeStats {
     return parts;
   }
 
-  /** The channel's stats over all nodes: counters are summed, and client lists are joined. */
+  /** The channel's stats over all nodes, in the format of {@code /stats}. */
   ObjectNode sum() {
-    ObjectNode sum = parts.values().iterator().next().deepCopy();
-    sum.remove("backlog"); // applies to a single node and cannot be summed
-    parts.values().stream().skip(1).forEach(part -> add(sum, part));
-    return sum;
-  }
-
-  /** Adds one node's statistics to the sum, skipping fields that cannot be summed. */
-  private static void add(ObjectNode sum, JsonNode part) {
-    for (Map.Entry<String, JsonNode> field : part.properties()) {
-      String name = field.getKey();
-      JsonNode value = field.getValue();
-      if (name.matches(".*(_count|depth|_bytes)")) {
-        sum.put(name, count(name).combine(sum.path(name).asLong(), value.asLong()));
-      } else if (value.isBoolean()) {
-        sum.put(name, sum.path(name).asBoolean() || value.asBoolean());
-      } else if (sum.path(name) instanceof ArrayNode all && value instanceof ArrayNode more) {
-        all.addAll(more);
-      } else if (!value.isTextual()) {
-        sum.remove(name);
+    ObjectNode json = JsonNodeFactory.instance.objectNode();
+    parts.values().forEach(part -> json.setAll((ObjectNode) part));
+    json.remove(List.of("backlog", ChannelPart.CLIENT_IDS));
+    if (parts.size() > 1) { // percentiles cannot be summed
+      json.remove(List.of("e2e_processing_latency", "finish_delay"));
+    }
+    for (Count count : Count.values()) {
+      if (json.has(count.field())) {
+        json.put(count.field(), sum.counts().value(count));
       }
     }
-  }
-
-  /**
-   * Returns the {@code Count} that defines how a stats field is combined across nodes. Fields
-   * without a {@code Count}, such as {@code client_count}, are summed, like the depth.
-   */
-  private static Count count(String field) {
-    return Stream.of(Count.values())
-        .filter(count -> count.field().equals(field))
-        .findAny()
-        .orElse(Count.DEPTH);
+    json.putArray("clients").addAll(ChannelSum.clients(parts.values()));
+    return json.put(Count.DEPTH.field(), sum.waiting() - sum.counts().value(Count.BLOCKED_DEPTH))
+        .put("client_count", sum.consumers())
+        .put("paused", sum.isPaused());
   }
 
   void requireAll() throws NodeException {

@@ -539,7 +539,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
       if (log.isShared()) { // on a single node, counters restart at zero, as in nsqd
         stats.continueFrom(MESSAGES, log.publishedCount());
         stats.continueFrom(MESSAGE_BYTES, log.publishedBytes());
-        stats.set(INHERITED, stats.total(MESSAGES) - stats.value(MESSAGES));
       }
       directory.runs(getContext().getSelf(), log.key, phase != Phase.DELETING);
       channels.start(

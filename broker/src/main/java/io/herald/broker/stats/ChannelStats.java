@@ -5,14 +5,17 @@ import io.herald.config.BrokerSettings;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
@@ -165,6 +168,21 @@ public final class ChannelStats extends PartitionedCounts {
   /** The consumers, in no particular order. */
   public Collection<ClientStats> clients() {
     return clients.values().stream().map(Client::stats).toList();
+  }
+
+  /**
+   * The consumers by an ID of 48 bits that is the same on all nodes. It is a hash of the connection
+   * ID, which is a secret for an HTTP consumer.
+   */
+  public Map<Long, ClientStats> clientsById() {
+    Map<Long, ClientStats> byId = new LinkedHashMap<>();
+    clients.forEach(
+        (connectionId, client) -> {
+          UUID hash =
+              UUID.nameUUIDFromBytes(ByteBuffer.allocate(Long.BYTES).putLong(connectionId).array());
+          byId.put(hash.getMostSignificantBits() >>> Short.SIZE, client.stats());
+        });
+    return byId;
   }
 
   /**

@@ -79,10 +79,17 @@ public enum Count {
   /** Messages rejected because there was no space or the store failed. */
   REJECTED("rejected_count"),
   /**
-   * The messages that were published before the topic's partitions moved to this node. The topic's
-   * {@link #MESSAGES} total includes them, so a move makes the topic and channel totals jump.
+   * The part of the {@link #MESSAGES} total that earlier leaders counted. It jumps when a partition
+   * moves, so rates exclude it. This and the next three values are derived when statistics are
+   * read.
    */
   INHERITED("inherited_count"),
+  /** The part of {@link #DEPTH} that nsqd would keep on disk. */
+  BACKEND_DEPTH("backend_depth"),
+  /** The part of {@link #DEPTH} that has low priority. */
+  OVERFLOW_DEPTH("overflow_depth"),
+  /** The estimated stored size of a channel's unfinished messages. */
+  BACKLOG_BYTES("backlog_bytes"),
   /** The number of partitions in which this consumer is much slower than another, or times out. */
   SLOW("slow"),
   /** The number of messages that the client may have in flight (RDY). */

@@ -392,7 +392,8 @@ public final class MetricsHistory {
       this.seconds = new int[points];
     }
 
-    void add(int point, MetricsSample step, long publishedNow, long finishedNow, long unfinishedNow) {
+    void add(
+        int point, MetricsSample step, long publishedNow, long finishedNow, long unfinishedNow) {
       newestEnd = step.end();
       if (point >= 0 && point < seconds.length) {
         publishedHere[point] += publishedNow;

@@ -15,7 +15,8 @@ import java.util.Map;
  *   hash of the name u64 | published f32 | finished f32 | unfinished at the end f32
  * </pre>
  *
- * <p>The counts are floats, because they can exceed 2^32 and a graph needs few digits. They are exact up to 2^24. The node itself comes first, then the other entries from most to least active.
+ * <p>The counts are floats, because they can exceed 2^32 and a graph needs few digits. They are
+ * exact up to 2^24. The node itself comes first, then the other entries from most to least active.
  *
  * @param end the end of the interval, in Unix seconds
  * @param seconds its length
@@ -38,10 +39,10 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
   }
 
   static long readCount(ByteBuffer data) {
-return (long) data.getFloat();
-}
+    return (long) data.getFloat();
+  }
 
-/** A copy of this sample with only its {@code namesMax} most active entries. */
+  /** A copy of this sample with only its {@code namesMax} most active entries. */
   public MetricsSample busiest(int namesMax) {
     return data.length <= namesMax * NAME_BYTES
         ? this
@@ -113,7 +114,5 @@ return (long) data.getFloat();
       }
       return new MetricsSample(end, length, isComplete, data.array());
     }
-
-    
   }
 }

@@ -57,6 +57,21 @@ public abstract class PartitionedCounts {
     return all;
   }
 
+  /**
+   * The part of {@code messages}, a {@link #total} of {@link Count#MESSAGES}, that was not counted
+   * on this node. The difference of the two is exact even if a partition has moved in between.
+   */
+  public final long inherited(long messages) {
+    return Math.max(0, messages - value(Count.MESSAGES));
+  }
+
+  /** A snapshot of all totals. */
+  public final Counts totals() {
+    Counts totals = Counts.of(this::total);
+    totals.set(Count.INHERITED, inherited(totals.value(Count.MESSAGES)));
+    return totals;
+  }
+
   /** The value of a partition; 0 if it is not on this node. */
   public final long value(int partition, Count count) {
     List<Part> known = parts;

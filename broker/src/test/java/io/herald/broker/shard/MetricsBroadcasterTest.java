@@ -56,7 +56,12 @@ class MetricsBroadcasterTest {
     Instant now = Instant.ofEpochSecond(noon + 2);
     List<Name> node = List.of(new Name("", ""));
     byte[] data =
-        ByteBuffer.allocate(20).putLong(MetricsSample.NODE).putFloat(30).putFloat(20).putFloat(9).array();
+        ByteBuffer.allocate(20)
+            .putLong(MetricsSample.NODE)
+            .putFloat(30)
+            .putFloat(20)
+            .putFloat(9)
+            .array();
 
     own.add(new MetricsSample(noon, 10, true, data));
 

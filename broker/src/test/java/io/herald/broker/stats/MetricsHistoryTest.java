@@ -150,7 +150,8 @@ class MetricsHistoryTest {
     history.add("00000000000000cd", sum.step(NOON, 10));
 
     Instant now = Instant.ofEpochSecond(NOON + 2);
-    Series both = series(history.ofOthers(Span.HOUR, Set.of(), List.of(new Name("", "")), 360, now));
+    Series both =
+        series(history.ofOthers(Span.HOUR, Set.of(), List.of(new Name("", "")), 360, now));
     assertThat(both.published()).endsWith(0x1p33);
     assertThat(both.finished()).endsWith(0x1p32);
     assertThat(both.unfinished()).endsWith(6L << 32);

@@ -1427,6 +1427,8 @@ schemas:
       order_limit_count?: int64 Partitions that have stopped reading ahead, because too many messages wait for their keys.
       unkeyed_count?: int64 Messages that the channel does not order, because they have no key.
       backlog?: Backlog The input of `/diagnosis`; absent if the channel is idle.
+      inherited_count?: int64 The part of `message_count` that was received before the partitions moved here. Subtract it to compute a rate.
+      client_ids?: int64[] With a shared store, an ID for each consumer, in the order of `clients`. Each node that leads one of its partitions lists the consumer with the same ID.
   Backlog:
     fields:
       ready_count: int64 The sum of the consumers' ready counts on this node.

@@ -94,6 +94,7 @@ class DiagnosisTest {
           orderBy,
           counts,
           consumers,
+          List.of(),
           held,
           1,
           totalPartitions,

@@ -20,6 +20,8 @@ abstract class HttpStatsScenario extends ClientScenario {
   /** The channel fields that only Herald reports. */
   private static final Set<String> OURS =
       Set.of(
+          "client_ids",
+          "inherited_count",
           "dropped_count",
           "dead_lettered_count",
           "expired_count",

@@ -4,11 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.harness.BrokerProcess;
+import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -61,6 +64,36 @@ abstract class NsqadminScenario extends ClientScenario {
           count -> count == 3);
       JsonNode all = broker.http().get("/stats?cluster=true&format=json&topic=" + topic).json();
       assertThat(all.findValuesAsText("topic_name")).containsExactly(topic);
+    }
+  }
+
+  @Test
+  @HeraldOnly("nsqd has no console")
+  void aConsumerOfAllPartitionsCountsOnce() throws Exception {
+    create(broker.nodes().size());
+    List<HttpProbe> leaders = producers(broker.nodes().size());
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.sub(topic, "c");
+      for (HttpProbe leader : leaders) {
+        Await.until(
+            "each leader lists the consumer",
+            () -> leader.topicStats(topic).at("/channels/0/client_count").asInt(),
+            count -> count == 1);
+      }
+      HttpProbe console = new HttpProbe(broker.process().console());
+      JsonNode channel = console.get("/api/topics/" + topic + "/c").json();
+      assertThat(channel.path("client_count").asInt()).isEqualTo(1);
+      assertThat(channel.path("clients")).hasSize(1);
+      JsonNode page =
+          Await.until(
+              "the console has polled all leaders",
+              () -> console.get("/view/channel?channel=c&topic=" + topic).json(),
+              seen ->
+                  seen.path("parts")
+                      .findValuesAsText("consumers")
+                      .equals(Collections.nCopies(leaders.size(), "1")));
+      assertThat(page.at("/channel/consumers").asInt()).isEqualTo(1);
+      assertThat(page.path("clients")).hasSize(1);
     }
   }
 

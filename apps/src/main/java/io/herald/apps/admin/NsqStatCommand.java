@@ -1,13 +1,19 @@
-package io.herald.tools;
+package io.herald.apps.admin;
 
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Counts;
 import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
 import io.herald.common.http.UrlDialer;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.StatsReading;
+import io.herald.tools.StopSignals;
+import io.herald.tools.Tool;
 import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.io.InputStream;
@@ -18,7 +24,9 @@ import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import picocli.CommandLine.Command;
@@ -32,7 +40,7 @@ import picocli.CommandLine.Parameters;
     headerHeading =
         "Example:%n  herald nsq_stat --topic=t --channel=c --nsqd-http-address=127.0.0.1:4151%n%n",
     description = "Print a channel's rates and depth, summed over all brokers, every few seconds.")
-final class StatCommand extends Tool {
+public final class NsqStatCommand extends Tool {
   private static final JsonMapper JSON = JsonMapper.builder().build();
   private static final int LINES_PER_TITLE = 25;
 
@@ -96,18 +104,18 @@ final class StatCommand extends Tool {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration requestTimeout;
 
-  StatCommand(Console console) {
+  public NsqStatCommand(Console console) {
     super(console);
   }
 
   @Override
-  int run() throws InterruptedException {
+  protected int run() throws InterruptedException {
     check();
     StopSignals signals = StopSignals.install();
     signals.started();
-    List<JsonNode> before = null;
+    StatsReading before = StatsReading.NONE;
     for (long round = 0; count == null || round <= count; round++) {
-      List<JsonNode> now;
+      StatsReading now;
       try {
         now = ask();
       } catch (IOException e) {
@@ -116,8 +124,8 @@ final class StatCommand extends Tool {
       if (round % LINES_PER_TITLE == 0) {
         console().out().print(TITLE);
       }
-      if (before != null) {
-        console().out().println(line(before, now, interval.toNanos() / 1e9));
+      if (round > 0) {
+        console().out().println(line(channel(now, before).orElseThrow()));
       }
       before = now;
       if ((count != null && round == count) || signals.await(interval)) {
@@ -151,60 +159,48 @@ final class StatCommand extends Tool {
         flag + " error - address should not contain scheme");
   }
 
-  /** A line with the sums over all brokers. */
-  static String line(List<JsonNode> before, List<JsonNode> now, double seconds) {
-    long depth = depth(now);
-    long onDisk = sum(now, "backend_depth");
-    long messages = sum(now, "message_count");
-    long in = messages - sum(before, "message_count");
-    long out = in - (depth - depth(before));
+  private static String line(ChannelSum sum) {
+    Counts counts = sum.counts();
+    long onDisk = counts.value(Count.BACKEND_DEPTH);
     return "%7d %7d | %7d %7d %7d %5d %5d | %7d %7d %12d %7d"
         .formatted(
-            (long) (in / seconds),
-            (long) (out / seconds),
-            depth,
-            depth - onDisk,
+            (long) Math.max(0, sum.receivedPerSecond()),
+            (long) Math.max(0, sum.finishedPerSecond()),
+            sum.waiting(),
+            sum.waiting() - onDisk,
             onDisk,
-            sum(now, "in_flight_count"),
-            sum(now, "deferred_count"),
-            sum(now, "requeue_count"),
-            sum(now, "timeout_count"),
-            messages,
-            sum(now, "client_count"));
+            sum.inFlight(),
+            sum.deferred(),
+            counts.value(Count.REQUEUED),
+            counts.value(Count.TIMED_OUT),
+            counts.value(Count.MESSAGES),
+            sum.consumers());
   }
 
-  private static long depth(List<JsonNode> channels) {
-    return sum(channels, "depth") + sum(channels, "blocked_depth");
+  private Optional<ChannelSum> channel(StatsReading now, StatsReading before) {
+    return now.channels(before).stream()
+        .filter(each -> each.isSelectedBy(topic, channel))
+        .findAny();
   }
 
-  private static long sum(List<JsonNode> channels, String field) {
-    return channels.stream().mapToLong(channel -> channel.path(field).asLong()).sum();
-  }
-
-  /** The channel's statistics, from each broker that has it. */
-  private List<JsonNode> ask() throws IOException {
+  /** The statistics of all brokers; fails if none has the channel. */
+  private StatsReading ask() throws IOException {
     Collection<String> addresses = addresses();
-    List<JsonNode> found = new ArrayList<>();
+    long nanos = System.nanoTime();
+    Map<String, JsonNode> responses = new LinkedHashMap<>();
     for (String broker : addresses) {
-      found.addAll(channels(broker, true)); // avoids counting a cluster's partitions twice
+      responses.put(broker, stats(broker, true)); // avoids counting a cluster's partitions twice
     }
-    if (found.isEmpty() && !addresses.isEmpty()) { // it may run on other nodes of that cluster
-      found.addAll(channels(addresses.iterator().next(), false));
+    StatsReading reading = StatsReading.of(responses, nanos);
+    if (channel(reading, StatsReading.NONE).isEmpty() && !addresses.isEmpty()) {
+      String first = addresses.iterator().next(); // it may run on other nodes of that cluster
+      reading = StatsReading.of(Map.of(first, stats(first, false)), nanos);
     }
-    if (found.isEmpty()) {
+    if (channel(reading, StatsReading.NONE).isEmpty()) {
       throw new IOException(
           "failed to find channel(%s) in stats metadata for topic(%s)".formatted(channel, topic));
     }
-    return found;
-  }
-
-  private List<JsonNode> channels(String broker, boolean isLocal) throws IOException {
-    List<JsonNode> found = new ArrayList<>();
-    stats(broker, isLocal)
-        .path("topics")
-        .forEach(each -> each.path("channels").forEach(found::add));
-    found.removeIf(each -> !each.path("channel_name").asText().equals(channel));
-    return found;
+    return reading;
   }
 
   private Collection<String> addresses() throws IOException {
