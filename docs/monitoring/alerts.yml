@@ -99,6 +99,15 @@ groups:
           summary: "The clocks of {{ $labels.instance }} and Prometheus differ by {{ $value | humanizeDuration }}"
           description: "Check NTP. Delays and expiry depend on the clock."
 
+      - alert: HeraldCertificateExpiring
+        expr: |-
+          herald_certificate_expiry_timestamp_seconds{job="herald"} - time() < 14 * 86400
+          or herald_pipe_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate in {{ $labels.file }} on {{ $labels.instance }} expires within 14 days, or has expired"
+          description: "The log names the certificate. Replace it, or remove it from the file if it is no longer used."
+
       - alert: HeraldArchiveFailing
         # Failed operations are retried at least once a minute, so a short outage does not fire.
         expr: increase(herald_archive_failures_total{job="herald"}[3m]) > 0

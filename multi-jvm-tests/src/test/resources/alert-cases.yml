@@ -169,6 +169,17 @@ cases:
       a herald_clock_seconds: {0: 4500 1/s}
 
   - failures:
+      - "Other failures: A node's certificate or CA expires in 14 days"
+    series:
+      a herald_certificate_expiry_timestamp_seconds{file="ca.pem"}: 1210500
+
+  - failures:
+      - "Other failures: A pipe's certificate or CA has expired"
+    series:
+      p up: 1
+      p herald_pipe_certificate_expiry_timestamp_seconds{file="cert.pem"}: {before: 9e6, 0: 800}
+
+  - failures:
       - "Disk space: A storm fills 2.4 GB in 4 minutes"
     minutes: 3
     series:
@@ -493,6 +504,11 @@ cases:
     series:
       a herald_disk_free_bytes: {before: 5e9, 0: 5e9 -9.5e6/s -37e6/s%7}
       a herald_disk_reclaimable_bytes: {before: 0, 0: 9.5e6/s -9.5e6/s%60}
+
+  - harmless: a certificate that is renewed 15 days before it expires
+    minutes: 15
+    series:
+      a herald_certificate_expiry_timestamp_seconds{file="cert.pem"}: {before: 1296900, 0: 9e6}
 
   - harmless: one large file
     minutes: 90

@@ -1,6 +1,7 @@
 package io.herald.apps;
 
 import io.herald.broker.tls.CertificateFiles;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.KeyMaterial.Identity;
 import io.herald.broker.tls.SharedSecret;
@@ -74,14 +75,10 @@ final class ClusterKeys {
   }
 
   /** Loads the configured keys; throws IllegalStateException if a file is unusable. */
-  static ClusterKeys of(ClusterSettings settings) {
-    return of(settings, CertificateFiles.CHECK_INTERVAL);
-  }
-
-  static ClusterKeys of(ClusterSettings settings, Duration reloadInterval) {
+  static ClusterKeys of(ClusterSettings settings, CertificateWatch watch) {
     if (!settings.clusterTlsPath().isEmpty()) {
       try {
-        return new ClusterKeys("", files(Path.of(settings.clusterTlsPath()), reloadInterval));
+        return new ClusterKeys("", watch.add(files(Path.of(settings.clusterTlsPath()))));
       } catch (TlsFileException unusable) {
         throw new IllegalStateException("--cluster-tls-path: " + unusable.getMessage(), unusable);
       }
@@ -99,24 +96,20 @@ final class ClusterKeys {
   /**
    * The files in {@code --cluster-tls-path}: {@code ca.pem} with one or more CAs, so that a new CA
    * can be introduced alongside the old one; {@code cert.pem} with the node's certificate and any
-   * intermediate ones; and {@code key.pem}. Reading three small files in a handshake is harmless:
-   * it happens at most once per interval, on an Artery or Raft thread.
+   * intermediate ones; and {@code key.pem}.
    */
-  private static Supplier<Keys> files(Path directory, Duration checkInterval)
-      throws TlsFileException {
+  private static CertificateFiles<Keys> files(Path directory) throws TlsFileException {
     Path authorities = directory.resolve("ca.pem");
     Path certificate = directory.resolve("cert.pem");
     Path key = directory.resolve("key.pem");
-    CertificateFiles<Keys> files =
-        new CertificateFiles<>(
-            "Cluster TLS",
-            List.of(certificate, key, authorities),
-            () -> {
-              var trusted = (X509TrustManager) KeyMaterial.trustedCas(authorities)[0];
-              return new Keys(KeyMaterial.identity(certificate, key), Optional.of(trusted));
-            });
-    files.check(); // warns if a certificate is about to expire
-    return () -> files.newest(checkInterval);
+    return new CertificateFiles<>(
+        "Cluster TLS",
+        List.of(certificate, authorities),
+        List.of(key),
+        () -> {
+          var trusted = (X509TrustManager) KeyMaterial.trustedCas(authorities)[0];
+          return new Keys(KeyMaterial.identity(certificate, key), Optional.of(trusted));
+        });
   }
 
   /** Presents this node's certificate, regardless of which CAs the peer requests. */

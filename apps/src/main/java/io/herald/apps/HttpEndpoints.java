@@ -7,7 +7,6 @@ import io.herald.broker.Broker;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
-import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
@@ -53,7 +52,7 @@ final class HttpEndpoints {
   private final ActorSystem<?> system;
   private final Optional<ServerTls> tls;
   private final HttpGate gate;
-  private final Lazy<ClientTls> withoutCertificate = new Lazy<>(this::clientTls);
+  private final Supplier<ClientTls> withoutCertificate;
   private HttpRuntime runtime;
   private HttpSite nsqd;
   private HttpListener http;
@@ -66,10 +65,12 @@ final class HttpEndpoints {
       ActorSystem<?> system,
       Settings settings,
       Optional<ServerTls> tls,
+      Supplier<ClientTls> withoutCertificate,
       Authenticator authenticator) {
     this.system = system;
     this.settings = settings;
     this.tls = tls;
+    this.withoutCertificate = withoutCertificate;
     this.gate = HttpGate.of(system, settings, authenticator, this::httpsPort);
   }
 
@@ -185,15 +186,6 @@ final class HttpEndpoints {
       }
     } else if (address.isPresent()) {
       LOG.warn("no console at {}: {}", address.get(), required.closedBecause());
-    }
-  }
-
-  /** Loads the TLS configuration for outgoing requests; startup has already validated its file. */
-  private ClientTls clientTls() {
-    try {
-      return ClientTls.of(settings.tls());
-    } catch (TlsFileException changed) {
-      throw new IllegalStateException(changed);
     }
   }
 

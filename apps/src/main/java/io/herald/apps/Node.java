@@ -22,6 +22,8 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.shard.MetricsBroadcaster;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.statsd.StatsdPush;
+import io.herald.broker.tls.CertificateWatch;
+import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.youzan.YouzanCommands;
 import io.herald.cluster.leadership.TransferDamper;
@@ -132,6 +134,8 @@ final class Node {
   private static final int CONNECTIONS_EXPECTED = 1000;
 
   private final Settings settings;
+  private final CertificateWatch certificates = new CertificateWatch();
+  private final Supplier<ClientTls> outgoingTls;
   private final Authenticator authenticator;
   private final Optional<ClusterKeys> keys;
   private final Optional<ServerTls> tls;
@@ -158,11 +162,12 @@ final class Node {
 
   private Node(LoadedSettings loaded, PortCheck ports) throws Exception {
     settings = loaded.settings();
-    authenticator = Authenticator.of(settings);
+    outgoingTls = ClientTls.watched(settings.tls(), certificates);
+    authenticator = Authenticator.of(settings, outgoingTls);
     keys = clusterKeys(); // may throw, so do this before taking locks or opening ports
     tls =
         settings.tls().isEnabled()
-            ? Optional.of(ServerTls.start(settings.tls()))
+            ? Optional.of(ServerTls.start(settings.tls(), certificates))
             : Optional.empty();
     directory = DataDirectory.open(settings.node().dataPath());
     try {
@@ -188,9 +193,10 @@ final class Node {
   private void startUp(LoadedSettings loaded, RunningNode.Serving serving, PortCheck ports)
       throws Exception {
     try {
+      certificates.start(system, CertificateWatch.INTERVAL);
       store.beforeJoining(system);
       CallerFileReloader.start(system, authenticator);
-      http = new HttpEndpoints(system, settings, tls, authenticator);
+      http = new HttpEndpoints(system, settings, tls, outgoingTls, authenticator);
       joinCluster(loaded);
       startBroker();
       if (isShared()) {
@@ -230,6 +236,7 @@ final class Node {
     var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
     lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
     broker = newBroker();
+    broker.stats().certificates(certificates::expiries);
     keys.ifPresent(each -> each.countIn(broker.stats().rejections()));
     if (isShared()) {
       RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
@@ -277,7 +284,7 @@ final class Node {
   private Optional<ClusterKeys> clusterKeys() {
     return ClusterConfig.isAlone(settings)
         ? Optional.empty()
-        : Optional.of(ClusterKeys.of(settings.cluster()));
+        : Optional.of(ClusterKeys.of(settings.cluster(), certificates));
   }
 
   private NodeAgreement newAgreement(LoadedSettings loaded) throws IOException {

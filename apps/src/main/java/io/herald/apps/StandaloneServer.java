@@ -5,6 +5,7 @@ import akka.actor.typed.ActorSystem;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.stats.ConnectionCounters;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.broker.tls.ClientTls;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterView;
@@ -32,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Runs one component of a node as a standalone nsqlookupd or nsqadmin, without a broker, data
@@ -108,7 +110,10 @@ final class StandaloneServer {
         && settings.upstream().upstreamNsqds().isEmpty()) {
       throw new IllegalStateException("--lookupd-http-address or --nsqd-http-address is required");
     }
-    ClientTls tls = ClientTls.ofClient(settings.tls(), settings.upstream().upstreamUnverified());
+    CertificateWatch watch = new CertificateWatch();
+    Supplier<ClientTls> tls =
+        ClientTls.ofClient(settings.tls(), settings.upstream().upstreamUnverified(), watch);
+    watch.start(system, CertificateWatch.INTERVAL);
     listen(
         required("--http-address", settings.console().consoleAddress()),
         runtime -> ConsoleSite.alone(runtime, settings, LogLevels.site(runtime, open()), tls));

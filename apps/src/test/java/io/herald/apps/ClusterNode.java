@@ -15,6 +15,7 @@ import akka.cluster.typed.JoinSeedNodes;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.loop.EventLoops;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.SocketApi;
@@ -37,13 +38,14 @@ final class ClusterNode implements AutoCloseable {
   private final Cluster cluster;
 
   private ClusterNode(Settings settings) {
+    CertificateWatch watch = new CertificateWatch();
     system =
         ActorSystem.create(
             Behaviors.empty(),
             "herald",
-            ClusterTls.setup(
-                    ClusterKeys.of(settings.cluster(), Duration.ofMillis(100)), HANDSHAKE_LIMIT)
+            ClusterTls.setup(ClusterKeys.of(settings.cluster(), watch), HANDSHAKE_LIMIT)
                 .and(BootstrapSetup.create(config(settings))));
+    watch.start(system, Duration.ofMillis(100));
     cluster = Cluster.get(system);
   }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
@@ -160,7 +161,7 @@ class ClusterPortsTest {
   }
 
   private static ClusterKeys keys(String flag) {
-    return ClusterKeys.of(Settings.ofFlags(flag).cluster());
+    return ClusterKeys.of(Settings.ofFlags(flag).cluster(), new CertificateWatch());
   }
 
   /** Whether the Raft port responds to a status request, which any authenticated peer may send. */

@@ -3,6 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.Settings;
@@ -48,7 +49,8 @@ class ClusterSecretTest {
   @Test
   void aSlowHandshakeIsNotBlamedOnTheSecret() {
     String reason = "handshake timed out after 4711ms";
-    ClusterKeys keys = ClusterKeys.of(Settings.ofFlags("--cluster-open").cluster());
+    ClusterKeys keys =
+        ClusterKeys.of(Settings.ofFlags("--cluster-open").cluster(), new CertificateWatch());
     try (CapturedLog seen = CapturedLog.all()) {
       Rejections rejections = new Rejections();
       keys.countIn(rejections);

@@ -3,13 +3,17 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.config.Settings;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
+import io.herald.testkit.tls.TestIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +46,40 @@ class ClusterTlsStartTest {
   }
 
   @Test
+  void expiringCertificatesOfAllPortsAreReported() throws Exception {
+    X509Certificate old = ca.issueExpired("old", KeyKind.EC_P256).chain().get(0);
+    Path ofCluster = tls.resolve("ca.pem");
+    Path ofClients = directory.resolve("clients.pem");
+    ca.issueExpired("server", KeyKind.EC_P256).writeTo(directory);
+    TestIdentity.writeCertificates(ofCluster, List.of(ca.certificate(), old));
+    TestIdentity.writeCertificates(ofClients, List.of(old, ca.certificate()));
+    Path ofServer = directory.resolve("cert.pem");
+    NodeUnderTest node =
+        new NodeUnderTest(
+            directory.resolve("data"),
+            "--cluster-address=127.0.0.1:0",
+            "--cluster-tls-path=" + tls,
+            "--https-address=",
+            "--tls-cert=" + ofServer,
+            "--tls-key=" + directory.resolve("key.pem"),
+            "--tls-root-ca-file=" + ofClients);
+    try {
+      String metric = "herald_certificate_expiry_timestamp_seconds{file=\"%s\"} %s";
+      assertThat(node.text("/metrics"))
+          .contains(
+              metric.formatted(ofCluster, (double) old.getNotAfter().toInstant().getEpochSecond()));
+      assertThat(node.herald("status", "--interval=0s", "--json"))
+          .contains(
+              "CN=old in " + ofCluster + " expired",
+              "CN=old in " + ofClients + " expired",
+              "CN=server in " + ofServer + " expired")
+          .doesNotContain(tls.resolve("cert.pem").toString());
+    } finally {
+      node.stop();
+    }
+  }
+
+  @Test
   void aNodeWithBadFilesAcquiresNothing() throws Exception {
     Files.delete(tls.resolve("ca.pem"));
     assertThatThrownBy(
@@ -52,7 +90,7 @@ class ClusterTlsStartTest {
 
   private void expectRejection(String words) {
     Settings settings = Settings.ofFlags("--cluster-tls-path=" + tls);
-    assertThatThrownBy(() -> ClusterKeys.of(settings.cluster()))
+    assertThatThrownBy(() -> ClusterKeys.of(settings.cluster(), new CertificateWatch()))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage("--cluster-tls-path: " + tls + "/" + words);
   }

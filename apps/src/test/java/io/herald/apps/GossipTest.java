@@ -21,6 +21,7 @@ import akka.remote.testkit.Unthrottled$;
 import akka.serialization.JSerializer;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
@@ -367,7 +368,7 @@ class GossipTest {
       flags.add("--data-path=" + Files.createDirectories(directory.resolve("node" + index)));
       addresses.subList(0, index).forEach(seed -> flags.add("--cluster-seed=" + seed));
       Settings settings = Settings.ofFlags(flags.toArray(String[]::new));
-      keys = ClusterKeys.of(settings.cluster());
+      keys = ClusterKeys.of(settings.cluster(), new CertificateWatch());
       Config config =
           ConfigFactory.parseString(
                   """

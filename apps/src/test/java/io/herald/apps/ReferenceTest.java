@@ -255,7 +255,7 @@ class ReferenceTest {
     }
     for (Matcher builder = METRIC_BUILDER.matcher(source); builder.find(); ) {
       String method = source.substring(builder.end(), source.indexOf("\n  }", builder.end()));
-      String label = first("Labels\\.of\\(\"(\\w+)\"", method);
+      String label = first("(?:Labels\\.of|labelNames)\\(\"(\\w+)\"", method);
       addMetric(rows, builder.group(2), builder.group(1), label, builder.group(3));
     }
     for (Matcher name = Pattern.compile("\"((?:herald|nsq)_\\w*[^_\"])\"").matcher(source);

@@ -9,6 +9,7 @@ import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.TopicListener;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.lease.LeaseLeadership;
 import io.herald.cluster.lease.LeaseTable;
@@ -60,7 +61,11 @@ class StoreWiringTest {
     factory.setAccessible(true);
     var replicas =
         (ReplicaSettings)
-            factory.invoke(null, SETTINGS, directory, ClusterKeys.of(SETTINGS.cluster()));
+            factory.invoke(
+                null,
+                SETTINGS,
+                directory,
+                ClusterKeys.of(SETTINGS.cluster(), new CertificateWatch()));
 
     assertThat(replicas.cluster()).isEqualTo("blue");
     assertThat(replicas.self()).hasToString("127.0.0.1:4000");

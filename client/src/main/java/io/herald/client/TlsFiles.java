@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.common.tls.KeyPairs;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -25,11 +26,14 @@ import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.ArrayList;
 import java.util.Base64;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -150,6 +154,22 @@ public final class TlsFiles {
     }
   }
 
+  /**
+   * Reads when the first certificate in {@code tls_cert} and in {@code tls_root_ca_file} expires.
+   *
+   * @return one entry for each of the two files that is set
+   * @throws IOException if a file is unusable
+   */
+  public static List<CertificateExpiry> expiries(ClientSettings settings) throws IOException {
+    List<CertificateExpiry> found = new ArrayList<>();
+    for (Path file :
+        Stream.concat(settings.value(TLS_CERT).stream(), settings.value(TLS_ROOT_CA_FILE).stream())
+            .toList()) {
+      found.add(CertificateExpiry.of(file, List.of(certificates(file))));
+    }
+    return found;
+  }
+
   /** The client's certificate; null if none is set. */
   private static KeyManager[] identity(ClientSettings settings)
       throws IOException, GeneralSecurityException {
@@ -184,14 +204,13 @@ public final class TlsFiles {
     return factory.getTrustManagers();
   }
 
-  private static Certificate[] certificates(Path file)
-      throws IOException, GeneralSecurityException {
+  private static X509Certificate[] certificates(Path file) throws IOException {
     byte[] bytes = content(file);
     try {
-      Certificate[] found =
+      X509Certificate[] found =
           CertificateFactory.getInstance("X.509")
               .generateCertificates(new ByteArrayInputStream(bytes))
-              .toArray(Certificate[]::new);
+              .toArray(X509Certificate[]::new);
       if (found.length == 0) {
         throw new CertificateException("no certificate found");
       }

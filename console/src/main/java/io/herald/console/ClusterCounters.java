@@ -47,6 +47,7 @@ record ClusterCounters(
       long connections,
       Disk disk,
       String archiveError,
+      List<String> certificateWarnings,
       double publishedPerSecond,
       double finishedPerSecond) {
     private static NodeRow of(
@@ -69,6 +70,7 @@ record ClusterCounters(
           isLimited && !nodeCounters.archiveError().isEmpty()
               ? ArchiveStats.UNSPECIFIC_ERROR
               : nodeCounters.archiveError(),
+          isLimited ? List.of() : nodeCounters.certificateWarnings(),
           isKnown ? topics.stream().mapToDouble(TopicSum::publishedPerSecond).sum() : Rates.UNKNOWN,
           isKnown ? topics.stream().mapToDouble(TopicSum::finishedPerSecond).sum() : Rates.UNKNOWN);
     }

@@ -12,6 +12,7 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
+import io.herald.broker.tls.TrustedClient;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.AuthSettings;
 import io.herald.config.Settings;
@@ -35,7 +36,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -134,7 +134,7 @@ public final class ConsoleSite implements HttpSite {
             cluster,
             () -> settings.store().store().isShared()),
         Optional.of(broker),
-        new TrustedClient(tls, Nodes.SHORT_TIMEOUT, runtime.executor()));
+        client(tls, Nodes.SHORT_TIMEOUT, runtime));
   }
 
   /**
@@ -143,10 +143,8 @@ public final class ConsoleSite implements HttpSite {
    * @param config the endpoints for this process's log level
    */
   public static ConsoleSite alone(
-      HttpRuntime runtime, Settings settings, HttpSite config, ClientTls tls) {
-    Supplier<HttpClient> client =
-        new TrustedClient(
-            () -> tls, settings.auth().httpClientConnectTimeout(), runtime.executor());
+      HttpRuntime runtime, Settings settings, HttpSite config, Supplier<ClientTls> tls) {
+    Supplier<HttpClient> client = client(tls, settings.auth().httpClientConnectTimeout(), runtime);
     Upstream upstream = new Upstream(settings.upstream(), client, runtime.executor());
     return new ConsoleSite(
         runtime,
@@ -549,38 +547,10 @@ public final class ConsoleSite implements HttpSite {
     return ByteString.fromString("event: " + kind + "\ndata: " + json + "\n\n");
   }
 
-  /**
-   * The client for other nodes and external servers. It is created on the first request, and
-   * re-created when certificates are renewed.
-   */
-  private static final class TrustedClient implements Supplier<HttpClient> {
-    private final Supplier<ClientTls> tls;
-    private final Duration connectTimeout;
-    private final Executor executor;
-    private ClientTls trusted;
-    private HttpClient client;
-
-    TrustedClient(Supplier<ClientTls> tls, Duration connectTimeout, Executor executor) {
-      this.tls = tls;
-      this.connectTimeout = connectTimeout;
-      this.executor = executor;
-    }
-
-    @Override
-    public synchronized HttpClient get() {
-      ClientTls newest = tls.get();
-      if (!newest.equals(trusted)) {
-        trusted = newest;
-        client =
-            HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1)
-                .connectTimeout(connectTimeout)
-                .executor(executor)
-                .sslContext(trusted.context())
-                .sslParameters(trusted.parameters())
-                .build();
-      }
-      return client;
-    }
+  /** The client for other nodes and external servers. */
+  private static Supplier<HttpClient> client(
+      Supplier<ClientTls> tls, Duration connectTimeout, HttpRuntime runtime) {
+    return new TrustedClient(
+        tls, HttpClient.newBuilder().connectTimeout(connectTimeout).executor(runtime.executor()));
   }
 }

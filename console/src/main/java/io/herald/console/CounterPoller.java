@@ -185,6 +185,9 @@ final class CounterPoller {
             + consumerIds * CONSUMER_ID_BYTES
             + nodeCounters.version().length()
             + nodeCounters.health().length()
+            + nodeCounters.certificateWarnings().stream()
+                .mapToLong(text -> ROW_BYTES + String.valueOf(text).length())
+                .sum()
             + nodeCounters.incomplete().length();
     reply.memory().take(bytes);
     return new Moment(nodeCounters, System.nanoTime(), bytes);

@@ -140,6 +140,9 @@ final class HealthAlerts {
         found.add(urgent(Paths.node(node.node()), "Node %s is unhealthy: %s.", name, reason));
       }
       addStorage(node, name, snapshot.topics(), found);
+      for (String warning : node.certificateWarnings()) {
+        found.add(other(Paths.node(node.node()), "Node %s: %s.", name, warning));
+      }
     }
   }
 

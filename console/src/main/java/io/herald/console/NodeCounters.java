@@ -26,10 +26,12 @@ record NodeCounters(
     Connections connections,
     Disk disk,
     String archiveError,
+    List<String> certificateWarnings,
     String incomplete) {
   NodeCounters {
     version = version == null ? "" : version;
     archiveError = archiveError == null ? "" : archiveError;
+    certificateWarnings = certificateWarnings == null ? List.of() : certificateWarnings;
     incomplete = incomplete == null ? "" : incomplete;
     health = health == null ? "OK" : health;
     topics =
@@ -60,6 +62,7 @@ record NodeCounters(
         new Connections(stats.connectionCounters().open()),
         new Disk(disk.freeBytes(), disk.minFreeBytes()),
         stats.archive().error().orElse(""),
+        stats.certificateWarnings(),
         incomplete);
   }
 }

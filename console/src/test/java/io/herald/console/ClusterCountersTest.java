@@ -60,7 +60,7 @@ class ClusterCountersTest {
 
   private static NodeCounters node(TopicPart... topics) {
     return new NodeCounters(
-        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", "");
+        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", null, "");
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
@@ -238,7 +238,9 @@ class ClusterCountersTest {
   @Test
   void anUnhealthyNodeIsNamedWithItsReason() {
     assertThat(
-            concerns(new NodeCounters("", "NOK - the disk is full", 0, null, null, null, "", ""))
+            concerns(
+                    new NodeCounters(
+                        "", "NOK - the disk is full", 0, null, null, null, "", null, ""))
                 .text())
         .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
   }
@@ -300,10 +302,10 @@ class ClusterCountersTest {
   void lowDiskSpaceIsUrgentOnceMessagesAreDeletedEarly() {
     NodeCounters low =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "", "");
+            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "", null, "");
     NodeCounters full =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "", "");
+            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "", null, "");
     assertThat(concerns(low).isUrgent()).isFalse();
     assertThat(concerns(full).isUrgent()).isTrue();
     assertThat(concerns(full).text()).isEqualTo("Node one:4151 has only 1 MiB of disk space left.");
@@ -318,22 +320,33 @@ class ClusterCountersTest {
     plain.counts().set(Count.STORED_BYTES, 50 << 20);
     plain.counts().set(Count.DISK_BYTES, 50 << 20);
     List<TopicPart> topics = List.of(compressed, plain, topic("remote", 0, 0, 0));
-    NodeCounters low = new NodeCounters("", "OK", 0, topics, null, new Disk(3, 2), "", "");
+    NodeCounters low = new NodeCounters("", "OK", 0, topics, null, new Disk(3, 2), "", null, "");
     assertThat(concerns(low).text()).endsWith("Largest topics: photos (50 MiB), logs (9 MiB).");
   }
 
   @Test
   void aFailingArchiveIsUrgent() {
     Alert alert =
-        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", ""));
+        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", null, ""));
     assertThat(alert.isUrgent()).isTrue();
     assertThat(alert.text()).isEqualTo("Node one:4151 has an archive error: access denied.");
   }
 
   @Test
+  void anExpiringCertificateIsReportedButNotToTenants() {
+    List<String> warnings = List.of("The certificate expires");
+    NodeCounters node = new NodeCounters("", "OK", 0, List.of(), null, null, "", warnings, "");
+    assertThat(concerns(node).text()).isEqualTo("Node one:4151: The certificate expires.");
+    var seen = new Gathered<>(Map.of(ONE, new Observation(node, node, 0)), List.of());
+    assertThat(ClusterCounters.of(seen, topic -> true, true).nodes().get(0).certificateWarnings())
+        .isEmpty();
+  }
+
+  @Test
   void aLoadingNodeIsReported() {
     Alert alert =
-        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "", "topics are loading"));
+        concerns(
+            new NodeCounters("", "OK", 0, List.of(), null, null, "", null, "topics are loading"));
     assertThat(alert.isUrgent()).isFalse();
     assertThat(alert.text())
         .isEqualTo("The numbers are incomplete. Node one:4151 reports: topics are loading.");

@@ -202,7 +202,16 @@ record StatsView(
             "archive_error",
             view.caller().isLimited() ? ArchiveStats.UNSPECIFIC_ERROR : archiveError.get());
       }
+      writeCertificateWarnings();
       json.writeEndObject();
+    }
+
+    /** A tenant may not see the node's files. */
+    private void writeCertificateWarnings() throws IOException {
+      List<String> warnings = view.stats().certificateWarnings();
+      if (!warnings.isEmpty() && !view.caller().isLimited()) {
+        json.writeObjectField("certificate_warnings", warnings);
+      }
     }
 
     private void writeLimit(TopicTraffic topic) throws IOException {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.stats.ConnectionCounters;
+import io.herald.broker.tls.CertificateWatch;
+import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
@@ -202,9 +204,14 @@ class PortMatrixTest {
   /** Opens such a port and connects with insufficient and sufficient credentials. */
   private static void tryOut(Requirements demands, Settings settings) throws Exception {
     HttpRuntime runtime = HttpRuntime.of(nsqlookupd.system);
-    ServerTls certificates = settings.tls().isEnabled() ? ServerTls.start(settings.tls()) : null;
+    ServerTls certificates =
+        settings.tls().isEnabled() ? ServerTls.start(settings.tls(), new CertificateWatch()) : null;
     HttpGate gate =
-        HttpGate.of(nsqlookupd.system, settings, Authenticator.of(settings), () -> 4152);
+        HttpGate.of(
+            nsqlookupd.system,
+            settings,
+            Authenticator.of(settings, ClientTls.watched(settings.tls(), new CertificateWatch())),
+            () -> 4152);
     LookupRoutes routes =
         new LookupRoutes(
             runtime,

@@ -9,6 +9,8 @@ import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.connection.CallerFileReloader;
 import io.herald.broker.stats.ConnectionCounters;
+import io.herald.broker.tls.CertificateWatch;
+import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections;
 import io.herald.config.Endpoint;
@@ -39,7 +41,8 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
     system = ActorSystem.create(Behaviors.empty(), "lookup-test", config());
     lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
     try {
-      authenticator = Authenticator.of(settings);
+      authenticator =
+          Authenticator.of(settings, ClientTls.watched(settings.tls(), new CertificateWatch()));
       CallerFileReloader.start(system, authenticator);
       gate = HttpGate.of(system, settings, authenticator, () -> 0);
     } catch (TlsFileException | CallerFileException unusable) {

@@ -6,6 +6,8 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.connection.CallerFileReloader;
+import io.herald.broker.tls.CertificateWatch;
+import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections.Port;
@@ -67,13 +69,14 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
             Nsqlookupds.Timing.of(Duration.ofSeconds(5)));
     AtomicReference<NodeInfo> info = new AtomicReference<>();
     try {
-      authenticator = Authenticator.of(settings);
+      authenticator =
+          Authenticator.of(settings, ClientTls.watched(settings.tls(), new CertificateWatch()));
       CallerFileReloader.start(system, authenticator);
       gate = HttpGate.of(system, settings, authenticator, this::securePort);
       LookupRegistry lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
       routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);
       if (settings.tls().isEnabled()) {
-        tls = ServerTls.start(settings.tls());
+        tls = ServerTls.start(settings.tls(), new CertificateWatch());
         secure =
             bound(
                 server.bind(

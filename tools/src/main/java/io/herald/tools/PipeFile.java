@@ -2,6 +2,7 @@ package io.herald.tools;
 
 import akka.actor.ActorSystem;
 import io.herald.common.retry.LogLimit;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Output.Reopening;
 import io.herald.tools.pipe.Pipe;
@@ -255,6 +256,14 @@ final class PipeFile {
       sum = each.pipe == null ? sum : sum.plus(each.pipe.stats());
     }
     return sum;
+  }
+
+  /** When the certificates of the running pipes expire. */
+  synchronized List<CertificateExpiry> certificates() {
+    return running.values().stream()
+        .filter(each -> each.pipe != null)
+        .flatMap(each -> each.pipe.certificates().stream())
+        .toList();
   }
 
   /** Reopens the output files after external rotation. */

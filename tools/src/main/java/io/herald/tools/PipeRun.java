@@ -3,7 +3,9 @@ package io.herald.tools;
 import akka.actor.ActorSystem;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.common.retry.LogLimit;
 import io.herald.common.text.Terminal;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Output;
@@ -28,6 +30,8 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Runs pipes until they end or are stopped, and shows their progress. */
 final class PipeRun implements AutoCloseable {
@@ -55,6 +59,7 @@ final class PipeRun implements AutoCloseable {
   private final PrintStream err;
   private final Duration statusEvery;
   private volatile Supplier<Pipe.Stats> stats = () -> Pipe.Stats.NONE;
+  private final Certificates certificates = new Certificates();
   private Metrics metrics; // null unless metrics are served
 
   /** See {@link Progress} for {@code statusEvery}. */
@@ -64,7 +69,7 @@ final class PipeRun implements AutoCloseable {
   }
 
   void serveMetrics(HostPort address) throws IOException {
-    metrics = new Metrics(address, () -> stats.get());
+    metrics = new Metrics(address, () -> stats.get(), certificates);
   }
 
   static ActorSystem newSystem() {
@@ -96,7 +101,9 @@ final class PipeRun implements AutoCloseable {
     pipe.ended().whenComplete((done, failure) -> signals.requestStop());
     stats = pipe::stats;
     Progress progress = new Progress(err, statusEvery, stats);
+    certificates.check(pipe::certificates);
     while (!signals.await(CHECK_INTERVAL)) {
+      certificates.check(pipe::certificates);
       progress.show();
     }
     pipe.close();
@@ -135,8 +142,10 @@ final class PipeRun implements AutoCloseable {
     StopSignals.on("HUP", file::reopen);
     stats = file::stats;
     Progress progress = new Progress(err, statusEvery, stats);
+    certificates.check(file::certificates);
     while (!signals.await(CHECK_INTERVAL)) {
       file.follow(system);
+      certificates.check(file::certificates);
       progress.show();
     }
     file.close();
@@ -222,6 +231,24 @@ final class PipeRun implements AutoCloseable {
     }
   }
 
+  /** Tracks when the pipes' certificates expire, and logs a daily warning before they do. */
+  private static final class Certificates {
+    private static final Logger LOG = LoggerFactory.getLogger(PipeRun.class);
+    private static final Duration INTERVAL = Duration.ofSeconds(10);
+
+    private final LogLimit reads = new LogLimit(INTERVAL);
+    private final CertificateExpiry.Reminders reminders = new CertificateExpiry.Reminders();
+    private volatile List<CertificateExpiry> expiries = List.of();
+
+    void check(Supplier<List<CertificateExpiry>> source) {
+      long nanos = System.nanoTime();
+      if (reads.allows(nanos)) {
+        expiries = CertificateExpiry.byFile(source.get().stream());
+        reminders.due(expiries, Instant.now(), nanos).forEach(LOG::warn);
+      }
+    }
+  }
+
   /** Serves the counters of pipes and of their metrics outputs to Prometheus. */
   private static final class Metrics {
     private static final PrometheusRegistry REGISTRY = PrometheusRegistry.defaultRegistry;
@@ -232,7 +259,8 @@ final class PipeRun implements AutoCloseable {
     private final HTTPServer server;
 
     /** Serves {@code /metrics} at {@code address}, on all interfaces if it has no host. */
-    Metrics(HostPort address, Supplier<Pipe.Stats> stats) throws IOException {
+    Metrics(HostPort address, Supplier<Pipe.Stats> stats, Certificates certificates)
+        throws IOException {
       this.stats = stats;
       HTTPServer.Builder builder = HTTPServer.builder().registry(REGISTRY).port(address.port());
       if (!address.host().isEmpty()) {
@@ -243,6 +271,11 @@ final class PipeRun implements AutoCloseable {
       } catch (IOException e) {
         throw new IOException("--metrics-address=" + address + ": " + e.getMessage(), e);
       }
+      addCounters();
+      registered.add(expiries(certificates));
+    }
+
+    private void addCounters() {
       count("received", "Messages received.", Pipe.Stats::received);
       count("stored", "Messages stored by the output.", Pipe.Stats::stored);
       count("dropped", "Messages dropped by a step.", Pipe.Stats::dropped);
@@ -289,6 +322,19 @@ final class PipeRun implements AutoCloseable {
               .help(help)
               .callback(gauge -> gauge.call(nanos.applyAsLong(stats.get()) / NANOS))
               .register(REGISTRY));
+    }
+
+    private static Collector expiries(Certificates certificates) {
+      return GaugeWithCallback.builder()
+          .name("herald_pipe_certificate_expiry_timestamp_seconds")
+          .help("When the first certificate in each certificate or CA file expires, since 1970.")
+          .labelNames("file")
+          .callback(
+              gauge ->
+                  certificates.expiries.forEach(
+                      each ->
+                          gauge.call((double) each.at().getEpochSecond(), each.file().toString())))
+          .register(REGISTRY);
     }
 
     void close() {

@@ -219,6 +219,9 @@ public final class StatusCommand implements Callable<Integer> {
       JsonNode stats = responses.byNode().getOrDefault(each.address(), NO_STATS);
       archiveWarning(each.name(), stats).ifPresent(warnings::add);
       diskWarning(each.name(), stats).ifPresent(warnings::add);
+      for (JsonNode text : stats.path("certificate_warnings")) {
+        warnings.add("Node %s: %s.".formatted(each.name(), text.asText()));
+      }
     }
     return warnings;
   }

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.tls.ClientTls;
+import io.herald.broker.tls.TrustedClient;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.common.http.BoundedBody;
 import io.herald.common.http.HttpDialer;
@@ -34,6 +35,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,7 +63,7 @@ public final class AuthServers implements AutoCloseable {
   private final List<AuthServer> servers;
   private final LogLimit busyLimit = new LogLimit(QUIET);
   private final Duration timeout;
-  private final HttpClient http;
+  private final TrustedClient http;
   private final ExecutorService threads = new DaemonThread("herald-auth").pool(QUERIES_MAX);
 
   /**
@@ -77,19 +79,18 @@ public final class AuthServers implements AutoCloseable {
    * @param tls used for HTTPS servers
    * @throws IllegalStateException if an address is invalid
    */
-  public AuthServers(AuthSettings settings, ClientTls tls) {
+  public AuthServers(AuthSettings settings, Supplier<ClientTls> tls) {
     this.settings = settings;
     this.servers = settings.authHttpAddress().stream().map(AuthServer::at).toList();
     this.timeout = settings.httpClientRequestTimeout().multipliedBy(servers.size());
     this.http =
-        HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .followRedirects(HttpClient.Redirect.NEVER)
-            .proxy(HttpClient.Builder.NO_PROXY)
-            .connectTimeout(settings.httpClientConnectTimeout())
-            .sslContext(tls.context())
-            .sslParameters(tls.parameters())
-            .build();
+        new TrustedClient(
+            tls,
+            HttpClient.newBuilder()
+                .followRedirects(HttpClient.Redirect.NEVER)
+                .proxy(HttpClient.Builder.NO_PROXY)
+                .connectTimeout(settings.httpClientConnectTimeout()));
+    var unused = http.get(); // so that the first query does not wait for it
   }
 
   /**
@@ -181,7 +182,7 @@ public final class AuthServers implements AutoCloseable {
       throws AuthFailure {
     try {
       HttpRequest request = server.request(settings.authHttpRequestMethod(), query);
-      return HttpDialer.send(http, request, AuthServers::body);
+      return HttpDialer.send(http.get(), request, AuthServers::body);
     } catch (IllegalArgumentException rejected) {
       throw new AuthFailure("the HTTP client rejected the URL"); // the cause may contain the URL
     }

@@ -3,7 +3,6 @@ package io.herald.broker.auth;
 import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.broker.tls.ClientTls;
-import io.herald.broker.tls.TlsFileException;
 import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
 import java.nio.charset.StandardCharsets;
@@ -12,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import javax.security.auth.x500.X500Principal;
 
 /**
@@ -47,14 +47,16 @@ public final class Authenticator implements AutoCloseable {
     return new Authenticator(Optional.empty(), Optional.empty());
   }
 
-  public static Authenticator of(Settings settings) throws CallerFileException, TlsFileException {
+  /** Reads the callers file, if any; {@code tls} is for auth servers that use HTTPS. */
+  public static Authenticator of(Settings settings, Supplier<ClientTls> tls)
+      throws CallerFileException {
     Auth auth = settings.auth().auth();
     return new Authenticator(
         auth == Auth.NONE
             ? Optional.empty()
             : Optional.of(CallerFile.read(Path.of(settings.auth().authFile()), auth)),
         settings.auth().hasServers()
-            ? Optional.of(new AuthServers(settings.auth(), ClientTls.of(settings.tls())))
+            ? Optional.of(new AuthServers(settings.auth(), tls))
             : Optional.empty());
   }
 

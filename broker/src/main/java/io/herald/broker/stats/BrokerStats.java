@@ -4,6 +4,7 @@ import io.herald.broker.limit.PublishTraffic;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
@@ -44,6 +45,7 @@ public final class BrokerStats {
   private final Map<Object, TopicName> unreadableChannels = new ConcurrentHashMap<>();
   private final AtomicLong passivations = new AtomicLong();
   private final int memQueueSize;
+  private volatile Supplier<List<CertificateExpiry>> certificates = List::of;
   private volatile BooleanSupplier isLoading = () -> false;
   private volatile Supplier<Optional<LeaseMetrics>> leases = Optional::empty;
   private volatile Supplier<BusyTimes> busyTimes = () -> BusyTimes.NONE;
@@ -87,6 +89,24 @@ public final class BrokerStats {
 
   public void loadsWhile(BooleanSupplier condition) {
     isLoading = condition;
+  }
+
+  /** One entry for each certificate file that the node uses. */
+  public List<CertificateExpiry> certificates() {
+    return certificates.get();
+  }
+
+  public void certificates(Supplier<List<CertificateExpiry>> source) {
+    certificates = source;
+  }
+
+  /** A warning for each certificate file that expires soon or has expired. */
+  public List<String> certificateWarnings() {
+    Instant now = NodeClock.instant();
+    return certificates().stream()
+        .filter(each -> each.isNear(now))
+        .map(each -> each.warning(now))
+        .toList();
   }
 
   /** The topics that have queued, in-flight or deferred messages. */

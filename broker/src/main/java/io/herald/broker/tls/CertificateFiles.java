@@ -1,39 +1,34 @@
 package io.herald.broker.tls;
 
-import io.herald.common.retry.LogLimit;
+import io.herald.common.tls.CertificateExpiry;
+import io.herald.config.TlsSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.cert.X509Certificate;
-import java.time.Duration;
-import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * PEM files that are loaded at startup and reloaded whenever their content changes. If the changed
- * files are invalid, the previous ones stay in use and a warning is logged.
- *
- * <p>Also logs a daily warning starting two weeks before the current certificate expires. Peers
- * reject an expired certificate, and without this warning the node's log would not show why.
+ * PEM files that are loaded at startup and reloaded by a {@link CertificateWatch} whenever their
+ * content changes. If the changed files are invalid, the previous ones stay in use and a warning is
+ * logged.
  */
 public final class CertificateFiles<T> {
-  public static final Duration CHECK_INTERVAL = Duration.ofSeconds(10);
 
   private static final Logger LOG = LoggerFactory.getLogger(CertificateFiles.class);
-  private static final Duration NOTICE = Duration.ofDays(14);
-  private static final Duration REPEAT = Duration.ofDays(1);
 
   private final String use;
+  private final List<Path> certificates;
   private final List<Path> files;
   private final Loader<T> loader;
   private List<byte[]> seen;
   private volatile T newest;
-  private long checkedNanos;
-  private Instant expiry;
-  private final LogLimit expiryLog = new LogLimit(REPEAT);
+
+  private volatile List<CertificateExpiry> expiries;
 
   /** Builds a value, such as a TLS context, from the files. */
   @FunctionalInterface
@@ -45,33 +40,44 @@ public final class CertificateFiles<T> {
    * Reads the files.
    *
    * @param use the prefix for log lines
-   * @param files the files, starting with the node's own certificate
+   * @param certificates the files with certificate chains or CAs
+   * @param keys the files with private keys
    * @throws TlsFileException if they cannot be used
    */
-  public CertificateFiles(String use, List<Path> files, Loader<T> loader) throws TlsFileException {
+  public CertificateFiles(String use, List<Path> certificates, List<Path> keys, Loader<T> loader)
+      throws TlsFileException {
     this.use = use;
-    this.files = files;
+    this.certificates = certificates;
+    this.files = Stream.concat(certificates.stream(), keys.stream()).toList();
     this.loader = loader;
     this.seen = contents();
     load();
   }
 
+  /** The certificate, the key and the CA file in these settings, as far as they are set. */
+  static <T> CertificateFiles<T> of(String use, TlsSettings settings, Loader<T> loader)
+      throws TlsFileException {
+    return new CertificateFiles<>(
+        use, paths(settings.tlsCert(), settings.tlsRootCaFile()), paths(settings.tlsKey()), loader);
+  }
+
+  private static List<Path> paths(String... files) {
+    return Stream.of(files).filter(file -> !file.isEmpty()).map(Path::of).toList();
+  }
+
   /** The value built from the most recent valid files. */
-  public T newest() {
+  T newest() {
     return newest;
   }
 
-  /** Like {@link #newest()}, but first checks the files for changes, at most once per interval. */
-  public synchronized T newest(Duration interval) {
-    if (System.nanoTime() - checkedNanos >= interval.toNanos()) {
-      check();
-    }
-    return newest;
+  /** When the certificates of {@link #newest()} expire. */
+  List<CertificateExpiry> expiries() {
+    return expiries;
   }
 
-  /** Reloads changed files and warns about expiry when due. Call this at least once a day. */
-  public synchronized void check() {
-    checkedNanos = System.nanoTime();
+  /** Reloads the files if they have changed. */
+  synchronized void check() {
+
     List<byte[]> now = contents();
     if (!Arrays.deepEquals(now.toArray(), seen.toArray())) {
       seen = now;
@@ -85,31 +91,16 @@ public final class CertificateFiles<T> {
             unusable.getMessage());
       }
     }
-    warnOfExpiry(Instant.now());
   }
 
   private void load() throws TlsFileException {
     T loaded = loader.load();
-    Instant first = Instant.MAX;
-    for (X509Certificate each : PemFile.read(files.get(0)).someCertificates()) {
-      Instant end = each.getNotAfter().toInstant();
-      first = end.isBefore(first) ? end : first;
+    List<CertificateExpiry> found = new ArrayList<>();
+    for (Path file : certificates) {
+      found.add(CertificateExpiry.of(file, PemFile.read(file).someCertificates()));
     }
     newest = loaded;
-    expiry = first;
-    expiryLog.reset();
-  }
-
-  private void warnOfExpiry(Instant now) {
-    if (now.isBefore(expiry.minus(NOTICE)) || !expiryLog.allows(checkedNanos)) {
-      return;
-    }
-    LOG.warn(
-        "{}: the certificate in {} {} at {}. Replace the file; no restart is needed",
-        use,
-        files.get(0),
-        now.isBefore(expiry) ? "expires" : "expired",
-        expiry);
+    expiries = List.copyOf(found);
   }
 
   /** Reads the files to detect changes. Modification times can miss a swapped symlink. */

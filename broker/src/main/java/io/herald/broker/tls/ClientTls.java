@@ -2,6 +2,9 @@ package io.herald.broker.tls;
 
 import io.herald.config.TlsSettings;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
@@ -17,6 +20,11 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
     return of(KeyMaterial.context(trust(settings)), settings);
   }
 
+  private static ClientTls ofJvm(TlsSettings settings) {
+    KeyMaterial.allowFrom(settings.tlsMinVersion());
+    return of(KeyMaterial.context(null), settings);
+  }
+
   /** Builds a configuration that presents the node's certificate to servers that request one. */
   static ClientTls withCertificate(TlsSettings settings) throws TlsFileException {
     Path certificate = Path.of(settings.tlsCert());
@@ -29,12 +37,17 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
    *
    * @param isUnverified whether to skip verification of the server's certificate
    */
-  public static ClientTls ofClient(TlsSettings settings, boolean isUnverified)
-      throws TlsFileException {
+  public static Supplier<ClientTls> ofClient(
+      TlsSettings settings, boolean isUnverified, CertificateWatch watch) throws TlsFileException {
     if (isUnverified) {
-      return of(KeyMaterial.context(KeyMaterial.trustAll()), settings);
+      ClientTls fixed = of(KeyMaterial.context(KeyMaterial.trustAll()), settings);
+      return () -> fixed;
     }
-    return settings.tlsCert().isEmpty() ? of(settings) : withCertificate(settings);
+    return watch.add(
+        CertificateFiles.of(
+            "Outgoing TLS",
+            settings,
+            () -> settings.tlsCert().isEmpty() ? of(settings) : withCertificate(settings)));
   }
 
   private static ClientTls of(SSLContext context, TlsSettings settings) {
@@ -46,5 +59,16 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
   private static TrustManager[] trust(TlsSettings settings) throws TlsFileException {
     KeyMaterial.allowFrom(settings.tlsMinVersion());
     return KeyMaterial.trustedCas(settings.tlsRootCaFile());
+  }
+
+  /** Like {@link #of}, but follows changes of the CA file. */
+  public static Supplier<ClientTls> watched(TlsSettings settings, CertificateWatch watch)
+      throws TlsFileException {
+    if (settings.tlsRootCaFile().isEmpty()) { // on demand, because reading the JVM's CAs is slow
+      AtomicReference<ClientTls> fixed = new AtomicReference<>();
+      return () -> fixed.updateAndGet(known -> known == null ? ofJvm(settings) : known);
+    }
+    List<Path> file = List.of(Path.of(settings.tlsRootCaFile()));
+    return watch.add(new CertificateFiles<>("Outgoing TLS", file, List.of(), () -> of(settings)));
   }
 }

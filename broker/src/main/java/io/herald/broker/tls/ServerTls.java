@@ -3,14 +3,9 @@ package io.herald.broker.tls;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.config.TlsSettings;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
@@ -22,9 +17,8 @@ public final class ServerTls implements AutoCloseable {
   private final TlsSettings settings;
   private final ExecutorService handshakes =
       new DaemonThread("herald-tls").pool(Runtime.getRuntime().availableProcessors());
-  private final ScheduledExecutorService watch =
-      Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-tls-reload"));
-  private final CertificateFiles<Loaded> files;
+
+  private final Supplier<Loaded> newest;
 
   /** The TLS contexts from the newest files; {@link #client} is created on demand. */
   private static final class Loaded {
@@ -36,32 +30,20 @@ public final class ServerTls implements AutoCloseable {
     }
   }
 
-  private ServerTls(TlsSettings settings) throws TlsFileException {
+  private ServerTls(TlsSettings settings, CertificateWatch watch) throws TlsFileException {
     this.settings = settings;
-    List<Path> paths =
-        Stream.of(settings.tlsCert(), settings.tlsKey(), settings.tlsRootCaFile())
-            .filter(file -> !file.isEmpty())
-            .map(Path::of)
-            .toList();
-    this.files = new CertificateFiles<>("TLS", paths, this::load);
+    this.newest = watch.add(CertificateFiles.of("TLS", settings, this::load));
   }
 
-  /** Reads the certificate files, which the settings must name, and watches them for changes. */
-  public static ServerTls start(TlsSettings settings) throws TlsFileException {
-    return start(settings, CertificateFiles.CHECK_INTERVAL);
-  }
-
-  static ServerTls start(TlsSettings settings, Duration reloadInterval) throws TlsFileException {
+  /** Reads the certificate files, which the settings must name, and adds them to the watch. */
+  public static ServerTls start(TlsSettings settings, CertificateWatch watch)
+      throws TlsFileException {
     KeyMaterial.allowFrom(settings.tlsMinVersion());
-    ServerTls tls = new ServerTls(settings);
-    long millis = reloadInterval.toMillis();
-    var unused =
-        tls.watch.scheduleWithFixedDelay(tls.files::check, 0, millis, TimeUnit.MILLISECONDS);
-    return tls;
+    return new ServerTls(settings, watch);
   }
 
   public SSLEngine newEngine() {
-    SSLEngine engine = files.newest().server.createSSLEngine();
+    SSLEngine engine = newest.get().server.createSSLEngine();
     engine.setUseClientMode(false);
     SSLParameters parameters = engine.getSSLParameters();
     parameters.setProtocols(settings.tlsMinVersion().javaNamesFromHere());
@@ -74,7 +56,7 @@ public final class ServerTls implements AutoCloseable {
 
   /** Client-side TLS for connections to other nodes, with this node's certificate. */
   public synchronized ClientTls client() {
-    Loaded loaded = files.newest();
+    Loaded loaded = newest.get();
     if (loaded.client == null) {
       try {
         loaded.client = ClientTls.withCertificate(settings);
@@ -92,7 +74,7 @@ public final class ServerTls implements AutoCloseable {
 
   @Override
   public void close() {
-    watch.shutdownNow();
+
     handshakes.shutdownNow();
   }
 

@@ -14,6 +14,7 @@ import com.sun.net.httpserver.HttpHandler;
 import io.herald.broker.auth.AuthServers.AuthFailure;
 import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.auth.TestAuthServer.Request;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;
@@ -56,7 +57,8 @@ class AuthServersTest {
     String[] flags = Stream.concat(servers, others).toArray(String[]::new);
     Settings settings = Settings.ofFlags(flags);
     try {
-      return new AuthServers(settings.auth(), ClientTls.of(settings.tls()));
+      return new AuthServers(
+          settings.auth(), ClientTls.watched(settings.tls(), new CertificateWatch()));
     } catch (TlsFileException unreadable) {
       throw new AssertionError(unreadable);
     }

@@ -11,6 +11,7 @@ import com.sun.net.httpserver.HttpHandler;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.auth.AuthServers;
 import io.herald.broker.auth.TestAuthServer;
+import io.herald.broker.tls.CertificateWatch;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.config.Settings;
@@ -52,7 +53,8 @@ abstract class AuthFixture {
   void startServer() throws TlsFileException {
     server = answering(ANYTHING);
     Settings settings = Settings.ofFlags("--auth-http-address=" + server.address());
-    servers = new AuthServers(settings.auth(), ClientTls.of(settings.tls()));
+    servers =
+        new AuthServers(settings.auth(), ClientTls.watched(settings.tls(), new CertificateWatch()));
   }
 
   @AfterEach

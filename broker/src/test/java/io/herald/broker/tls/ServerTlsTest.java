@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.transport.TlsLayer;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
-import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -17,15 +17,17 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.SslHandler;
+import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
@@ -42,6 +44,7 @@ class ServerTlsTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
 
   @TempDir private Path directory;
+  private final CertificateWatch watch = new CertificateWatch();
   private TestIdentity node;
 
   @BeforeEach
@@ -155,33 +158,64 @@ class ServerTlsTest {
 
   @Test
   void changedFilesAreUsedAndBrokenOnesAreNot() throws Exception {
-    try (ServerTls tls = start()) {
+    try (ServerTls tls = start();
+        CapturedLog log = CapturedLog.of(CertificateFiles.class)) {
+      List<CertificateExpiry> loaded = watch.expiries();
+      Files.writeString(directory.resolve("cert.pem"), "broken");
+      watch.check();
+      assertThat(log.lines())
+          .anyMatch(
+              line -> line.contains("cannot be used, keeping the previous ones: " + directory));
       assertThat(shown(tls)).isEqualTo(node.chain().get(0));
+      assertThat(watch.expiries()).isNotEmpty().isEqualTo(loaded);
 
-      Path certificate = directory.resolve("cert.pem");
-      logged(
-          "cannot be used, keeping the previous ones: " + directory,
-          () -> Files.writeString(certificate, "broken"));
-      assertThat(shown(tls)).isEqualTo(node.chain().get(0));
-
-      TestIdentity renewed = CA.issue("node", KeyKind.RSA_2048);
-      logged(
-          "loaded the changed certificate files",
-          () -> {
-            renewed.writeTo(directory);
-            return null;
-          });
-      // That line names no file, so it may have come from another test.
-      Await.until("the new certificate is shown", () -> shown(tls), renewed.chain().get(0)::equals);
+      TestIdentity renewed = CA.issue("renewed", KeyKind.RSA_2048);
+      renewed.writeTo(directory);
+      watch.check();
+      assertThat(shown(tls)).isEqualTo(renewed.chain().get(0));
     }
   }
 
   @Test
-  void anExpiredCertificateIsLogged() throws Exception {
-    CA.issueExpired("node", KeyKind.EC_P256).writeTo(directory);
-    AtomicReference<ServerTls> tls = new AtomicReference<>();
-    logged(directory.resolve("cert.pem") + " expired at ", () -> tls.getAndSet(start()));
-    tls.get().close();
+  void theFirstExpiryInAChainOrBundleIsLoggedOnceUntilItIsRemoved() throws Exception {
+    X509Certificate old = CA.issueExpired("old", KeyKind.EC_P256).chain().get(0);
+    Path bundle = directory.resolve("ca.pem");
+    Path chain = directory.resolve("cert.pem");
+    TestIdentity.writeCertificates(bundle, List.of(CA.certificate(), old, OTHER_CA.certificate()));
+    TestIdentity.writeCertificates(chain, List.of(node.chain().get(0), old));
+    try (CapturedLog log = CapturedLog.of(CertificateWatch.class)) {
+      start("--tls-root-ca-file=" + bundle).close();
+      watch.check();
+      watch.check();
+      for (Path file : List.of(bundle, chain)) {
+        assertThat(log.lines())
+            .filteredOn(line -> line.contains("CN=old in " + file + " expired at "))
+            .hasSize(1);
+      }
+    }
+    CA.writeCa(bundle);
+    watch.check();
+    assertThat(watch.expiries())
+        .filteredOn(each -> each.isNear(Instant.now()))
+        .extracting(CertificateExpiry::file)
+        .containsExactly(chain);
+  }
+
+  @Test
+  void outgoingClientsFollowTheCaFile() throws Exception {
+    Path file = directory.resolve("ca.pem");
+    Supplier<ClientTls> tls =
+        ClientTls.watched(Settings.ofFlags("--tls-root-ca-file=" + file).tls(), watch);
+    TrustedClient http = new TrustedClient(tls, HttpClient.newBuilder());
+    assertThat(http.get()).isSameAs(http.get());
+
+    OTHER_CA.writeCa(file);
+    watch.check();
+
+    assertThat(http.get().sslContext()).isSameAs(tls.get().context());
+    assertThat(watch.expiries())
+        .extracting(CertificateExpiry::subject)
+        .containsExactly("CN=another CA");
   }
 
   @Test
@@ -189,24 +223,6 @@ class ServerTlsTest {
     assertThatThrownBy(() -> start("--tls-cert=/nowhere/cert.pem"))
         .isInstanceOf(TlsFileException.class)
         .hasMessage("/nowhere/cert.pem: cannot be read");
-  }
-
-  private interface Action {
-    Object run() throws Exception;
-  }
-
-  /**
-   * Runs an action and waits for the reload to log this text. Half-written files may be seen first.
-   */
-  private static void logged(String text, Action action) throws Exception {
-    try (CapturedLog log = CapturedLog.of(CertificateFiles.class)) {
-      action.run();
-      Await.until(
-          "the log says: " + text,
-          LIMIT,
-          log::lines,
-          lines -> lines.stream().anyMatch(line -> line.contains(text)));
-    }
   }
 
   private static X509Certificate shown(ServerTls tls) throws SSLException {
@@ -226,6 +242,6 @@ class ServerTlsTest {
     all.add("--tls-key=" + directory.resolve("key.pem"));
     all.addAll(List.of(flags));
     TlsSettings settings = Settings.ofFlags(all.toArray(String[]::new)).tls();
-    return ServerTls.start(settings, Duration.ofMillis(100));
+    return ServerTls.start(settings, watch);
   }
 }

@@ -14,6 +14,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.lease.LeaseMetrics;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.config.HeraldVersion;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.MemberResponse;
@@ -77,6 +78,9 @@ public final class NodeMetrics {
     scrape.addNode();
     scrape.addDisk(stats.disk());
     scrape.addArchive(stats.archive());
+    if (!stats.certificates().isEmpty()) {
+      scrape.all.add(expiries(stats.certificates()));
+    }
     stats.leases().ifPresent(scrape::addLeases);
     ClusterResponse view = cluster.get();
     scrape.addMembers(view);
@@ -86,6 +90,22 @@ public final class NodeMetrics {
     scrape.addTimes(stats.times());
     jvm.get().scrape().forEach(scrape.all::add);
     return new MetricSnapshots(scrape.all);
+  }
+
+  private static MetricSnapshot expiries(List<CertificateExpiry> files) {
+    GaugeSnapshot.Builder gauge =
+        GaugeSnapshot.builder()
+            .name("herald_certificate_expiry_timestamp_seconds")
+            .help(
+                "When the first certificate in each loaded certificate or CA file expires, since 1970.");
+    for (CertificateExpiry each : files) {
+      gauge.dataPoint(
+          GaugeDataPointSnapshot.builder()
+              .labels(Labels.of("file", each.file().toString()))
+              .value((double) each.at().getEpochSecond())
+              .build());
+    }
+    return gauge.build();
   }
 
   private static PrometheusRegistry jvmRegistry() {

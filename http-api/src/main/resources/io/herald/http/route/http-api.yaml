@@ -1353,6 +1353,7 @@ schemas:
       connections: ConnectionStats
       disk?: DiskStats
       archive_error?: string Why requests to the archive are failing, if they are.
+      certificate_warnings?: string[] The certificates and CAs that expire within 14 days, or have expired. Omitted for a caller who is limited to some topics.
       publish_limits?: PublishLimitStats[] The topics that have a publish limit, as far as this node's clients use them.
   PublishLimitStats:
     fields:

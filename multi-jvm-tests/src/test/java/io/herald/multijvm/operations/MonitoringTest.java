@@ -62,7 +62,8 @@ public class MonitoringTest {
   private static final Pattern NAME = Pattern.compile("\\b(herald|jvm|process)_[a-z0-9_]+");
 
   /** The metrics of pipes, and those that {@link UnconsumedMessagesTest} makes appear. */
-  private static final Pattern OCCASIONAL = Pattern.compile("herald_(pipe|stuck|recently)_.*");
+  private static final Pattern OCCASIONAL =
+      Pattern.compile("herald_(certificate|pipe|stuck|recently)_.*");
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

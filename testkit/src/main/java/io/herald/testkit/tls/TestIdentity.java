@@ -45,7 +45,8 @@ public record TestIdentity(KeyPair pair, List<X509Certificate> chain) {
     writeKey(directory.resolve("key.pem"), KeyFormat.PKCS8);
   }
 
-  static void writeCertificates(Path file, List<X509Certificate> certificates) {
+  /** Writes a chain or a bundle as a PEM file. */
+  public static void writeCertificates(Path file, List<X509Certificate> certificates) {
     StringBuilder text = new StringBuilder();
     try {
       for (X509Certificate certificate : certificates) {

@@ -1,6 +1,9 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.tls.CertificateExpiry;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 
 /** Source of the items of a pipe: topics, files, other programs. */
 public interface Input {
@@ -25,4 +28,13 @@ public interface Input {
    * @param timeout the maximum time to wait; zero if the output has ended
    */
   void close(Duration timeout);
+
+  /**
+   * When the certificates and CAs that it uses expire. Called periodically while the pipe runs.
+   *
+   * @throws IOException if a file has become unusable
+   */
+  default List<CertificateExpiry> certificates() throws IOException {
+    return List.of();
+  }
 }

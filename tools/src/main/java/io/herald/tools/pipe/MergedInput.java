@@ -1,6 +1,9 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.tls.CertificateExpiry;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 
 /** Several inputs that share an output. The pipe ends when all of them have ended. */
@@ -24,6 +27,15 @@ public record MergedInput(List<Input> inputs) implements Input {
     for (Input input : inputs) {
       input.start(feed); // if one fails, the pipe closes all
     }
+  }
+
+  @Override
+  public List<CertificateExpiry> certificates() throws IOException {
+    List<CertificateExpiry> all = new ArrayList<>();
+    for (Input input : inputs) {
+      all.addAll(input.certificates());
+    }
+    return all;
   }
 
   @Override

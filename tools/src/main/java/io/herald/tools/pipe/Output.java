@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -92,6 +93,15 @@ public interface Output {
    * @throws Exception if it cannot be opened with its options; the message is shown to the user
    */
   default void open() throws Exception {}
+
+  /**
+   * When the certificates and CAs that it uses expire. Called periodically while the pipe runs.
+   *
+   * @throws IOException if a file has become unusable
+   */
+  default List<CertificateExpiry> certificates() throws IOException {
+    return List.of();
+  }
 
   /**
    * Stores items. Must not block; blocking outputs extend {@link BlockingOutput}.

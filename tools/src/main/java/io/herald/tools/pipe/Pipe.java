@@ -8,6 +8,7 @@ import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
+import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,6 +28,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,6 +66,7 @@ public final class Pipe implements AutoCloseable {
   private final Input input;
   private final List<Step> steps;
   private final Output output;
+  private List<CertificateExpiry> certificates = List.of();
   private final Feed feed = new Feed();
 
   /** The newest unfinished write of each key. */
@@ -595,6 +598,17 @@ public final class Pipe implements AutoCloseable {
         output.lostCount(),
         newestNanos.get(),
         lagNanos());
+  }
+
+  /** When the certificates of the input and the output expire. Reads files; not thread-safe. */
+  public List<CertificateExpiry> certificates() {
+    try {
+      certificates =
+          Stream.concat(input.certificates().stream(), output.certificates().stream()).toList();
+    } catch (IOException unusable) { // the next connection logs a warning
+      LOG.debug("cannot read a certificate, reporting the previous one: {}", unusable.getMessage());
+    }
+    return certificates;
   }
 
   private long lagNanos() {

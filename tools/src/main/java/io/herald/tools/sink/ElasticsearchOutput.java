@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
@@ -142,6 +143,7 @@ public final class ElasticsearchOutput implements Output {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration timeout;
 
+  private List<CertificateExpiry> certificates = List.of();
   private HttpClient client;
   private HttpTargets targets;
   private String authorization;
@@ -165,9 +167,15 @@ public final class ElasticsearchOutput implements Output {
   }
 
   @Override
+  public List<CertificateExpiry> certificates() {
+    return certificates;
+  }
+
+  @Override
   public void open() throws IOException {
     check();
     targets = new HttpTargets(urls.stream().map(url -> url.replaceAll("/+$", "")).toList(), false);
+    certificates = HttpTargets.expiries(authority);
     client = HttpTargets.client(timeout, authority).build();
   }
 

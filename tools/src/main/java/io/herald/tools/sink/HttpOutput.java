@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import java.io.IOException;
@@ -170,6 +171,7 @@ public final class HttpOutput implements Output {
   private HttpTargets targets;
   private Map<String, RequestTimes> times;
   private RequestTimes allTimes;
+  private List<CertificateExpiry> certificates = List.of();
   private HttpClient client;
 
   public HttpOutput(String userAgent) {
@@ -197,6 +199,11 @@ public final class HttpOutput implements Output {
   }
 
   @Override
+  public List<CertificateExpiry> certificates() {
+    return certificates;
+  }
+
+  @Override
   public void open() throws IOException {
     check();
     fixedHeaders = headers.stream().map(HttpOutput::header).toList();
@@ -209,6 +216,7 @@ public final class HttpOutput implements Output {
             .distinct()
             .collect(Collectors.toMap(Function.identity(), url -> new RequestTimes(url, each)));
     allTimes = new RequestTimes("aggregate", statusEvery);
+    certificates = HttpTargets.expiries(authority);
     client =
         HttpTargets.client(connectTimeout, authority)
             .followRedirects(HttpClient.Redirect.NORMAL)

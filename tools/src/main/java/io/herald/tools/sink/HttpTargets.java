@@ -4,6 +4,7 @@ import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.retry.Backoff;
+import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.http.HttpClient;
@@ -53,12 +54,17 @@ final class HttpTargets {
   static HttpClient.Builder client(Duration connectTimeout, Path authority) throws IOException {
     HttpClient.Builder client =
         HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(connectTimeout);
-    return authority == null
-        ? client
-        : client.sslContext(
-            TlsFiles.context(
-                ClientSettings.DEFAULTS.with(
-                    ClientSettings.TLS_ROOT_CA_FILE, Optional.of(authority))));
+    return authority == null ? client : client.sslContext(TlsFiles.context(trusting(authority)));
+  }
+
+  /** Call it together with {@link #client}, which reads the file only once. */
+  static List<CertificateExpiry> expiries(Path authority) throws IOException {
+    return TlsFiles.expiries(trusting(authority));
+  }
+
+  private static ClientSettings trusting(Path authority) {
+    return ClientSettings.DEFAULTS.with(
+        ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(authority));
   }
 
   static IOException away(String address, Throwable failure) {

@@ -7,6 +7,7 @@ import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.text.Printable;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.otlp.LogEntry;
 import io.herald.protocol.otlp.OtlpEncoding;
@@ -114,6 +115,7 @@ public final class OtlpOutput implements Output {
   private final AtomicLong lost = new AtomicLong();
   private List<Map.Entry<String, String>> fixedHeaders;
   private String endpoint;
+  private List<CertificateExpiry> certificates = List.of();
   private HttpClient client;
 
   @Override
@@ -125,9 +127,15 @@ public final class OtlpOutput implements Output {
   }
 
   @Override
+  public List<CertificateExpiry> certificates() {
+    return certificates;
+  }
+
+  @Override
   public void open() throws IOException {
     check();
     endpoint = url.replaceFirst("^(\\w+://[^/?]+)/?(?=\\?|$)", "$1/v1/logs");
+    certificates = HttpTargets.expiries(authority);
     client = HttpTargets.client(timeout, authority).build();
   }
 

@@ -9,6 +9,7 @@ import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
 import io.herald.common.net.Dialer;
 import io.herald.common.text.JsonPath;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Item;
@@ -182,6 +183,11 @@ public final class SyslogOutput extends BlockingOutput {
   private volatile boolean isAbandoned;
 
   private record Sent(byte[] frames, long nanos) {}
+
+  @Override
+  public List<CertificateExpiry> certificates() throws IOException {
+    return tls == null ? List.of() : TlsFiles.expiries(tlsSettings());
+  }
 
   @Override
   public void check() throws IOException {

@@ -11,6 +11,8 @@ import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
+import io.herald.client.TlsFiles;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.message.VisitedSites;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
@@ -106,6 +108,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
   private final PipeOptions pipeOptions = new PipeOptions();
   private final String userAgent;
   private final AtomicBoolean hasSkipped = new AtomicBoolean();
+  private ClientSettings settings;
   private volatile Producer producer; // null until opened
 
   /** Completes once the latest write has begun. Guarded by this. */
@@ -147,13 +150,19 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
   }
 
   @Override
+  public List<CertificateExpiry> certificates() throws IOException {
+    return TlsFiles.expiries(settings);
+  }
+
+  @Override
   public void open() {
     check();
     ClientSettings defaults = SETTINGS.with(USER_AGENT, userAgent);
     if (isPipe()) {
       defaults = pipeOptions.compression.applyTo(defaults, options);
     }
-    producer = to.producer(to.connect(defaults, options)).start();
+    settings = to.connect(defaults, options);
+    producer = to.producer(settings).start();
   }
 
   @Override

@@ -7,6 +7,7 @@ import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
 import io.herald.common.net.KeepAlive;
 import io.herald.common.retry.LogLimit;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
@@ -213,11 +214,14 @@ public final class SyslogInput implements Input {
   }
 
   private SSLContext trust() throws IOException {
-    return TlsFiles.context(
-        ClientSettings.DEFAULTS
-            .with(ClientSettings.TLS_CERT, Optional.of(certificate))
-            .with(ClientSettings.TLS_KEY, Optional.of(key))
-            .with(ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(clientAuthority)));
+    return TlsFiles.context(tlsSettings());
+  }
+
+  private ClientSettings tlsSettings() {
+    return ClientSettings.DEFAULTS
+        .with(ClientSettings.TLS_CERT, Optional.of(certificate))
+        .with(ClientSettings.TLS_KEY, Optional.of(key))
+        .with(ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(clientAuthority));
   }
 
   private static void begin(String name, Runnable work) {
@@ -404,6 +408,15 @@ public final class SyslogInput implements Input {
 
   private static boolean isEnd(byte last) {
     return last == '\n' || last == '\r' || last == 0;
+  }
+
+  @Override
+  public List<CertificateExpiry> certificates() throws IOException {
+    if (tls == null) {
+      return List.of();
+    }
+    trust = trust(); // fails if connections still use the previous files
+    return TlsFiles.expiries(tlsSettings());
   }
 
   @Override

@@ -12,7 +12,9 @@ import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.Lookup;
 import io.herald.client.Message;
+import io.herald.client.TlsFiles;
 import io.herald.common.retry.LogLimit;
+import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Feed;
@@ -271,6 +273,11 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
     } catch (IOException e) {
       LOG.warn("cannot get the topics from {}: {}", lookup, e.getMessage());
     }
+  }
+
+  @Override
+  public List<CertificateExpiry> certificates() throws IOException {
+    return TlsFiles.expiries(settings);
   }
 
   @Override
