@@ -9,16 +9,22 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The node's write-ahead log, which lets one fsync make the batches of many persistence IDs
@@ -30,6 +36,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>With {@link Durability#POWER}, a single thread commits using {@link #append}, {@link #force}
  * and {@link #repair}. With {@link Durability#PROCESS}, any thread may {@link #offer} a batch. A
  * store uses only one of the two modes.
+ *
+ * <p>A commit file that has batches of a deleted log is flushed early and overwritten with zeros;
+ * see {@link #onDeleted}.
  */
 final class CommitLog {
   static final String SUFFIX = ".commit";
@@ -39,6 +48,9 @@ final class CommitLog {
 
   private static final int CHECKED_BYTES = 24;
   private static final long RETRY_NANOS = 1_000_000_000;
+
+  /** The deletions within this time share one erasure, which fsyncs all changed log files. */
+  private static final long ERASE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
   /** Larger batches bypass the commit log, because writing to their log file is just as cheap. */
   private static final int OFFERED_BYTES_MAX = 4096;
@@ -51,6 +63,10 @@ final class CommitLog {
   private final FsyncThreads fsync;
   private final ExecutorService flusher = NodeRuntime.current().pool("herald-store-flush", 1);
 
+  /** The only thread that may call {@link #append}, {@link #force} and {@link #repair}. */
+  private final ExecutorService committer = NodeRuntime.current().pool("herald-store-commit", 1);
+
+  private final Set<String> deleted = new HashSet<>(); // since the last erasure; guarded by itself
   private final ReentrantLock offering = new ReentrantLock();
   private volatile boolean offersEnded;
   private volatile CommitFile active; // if null, the next append creates a file
@@ -72,6 +88,10 @@ final class CommitLog {
     this.fsync = new FsyncThreads("herald-store-flush", settings.fsyncThreads());
   }
 
+  ExecutorService committer() {
+    return committer;
+  }
+
   /**
    * Writes batches into the page cache as one group.
    *
@@ -81,7 +101,8 @@ final class CommitLog {
   void append(List<PlacedBatch> placements) throws IOException {
     var group = new Group(nextGroup, placements);
     if (active == null) {
-      active = create();
+      CommitFile spare = takeSpare();
+      active = spare == null ? create() : spare;
     } else if (active.end + group.bytes() > fileBytesMax && active.end > 0) {
       roll();
     }
@@ -193,6 +214,16 @@ final class CommitLog {
     }
   }
 
+  /** Takes the file that is ready for reuse, without waiting; null if there is none. */
+  private CommitFile takeSpare() {
+    if (!flushing.isDone()) {
+      return null;
+    }
+    CommitFile spare = flushing.join();
+    flushing = CompletableFuture.completedFuture(null);
+    return spare;
+  }
+
   private CommitFile create() throws IOException {
     return CommitFile.create(storage, directory.resolve(nextFile++ + SUFFIX));
   }
@@ -210,6 +241,76 @@ final class CommitLog {
     CommitFile flushed = NodeRuntime.current().await(flushing);
     active = flushed == null ? create() : flushed;
     flushing = CompletableFuture.supplyAsync(() -> flushWithRetries(full), flusher);
+  }
+
+  /** Schedules the erasure of a purged log's batches from the commit files and from the heap. */
+  void onDeleted(String persistenceId) {
+    synchronized (deleted) {
+      if (deleted.isEmpty()) {
+        var unused = NodeRuntime.current().schedule(ERASE_DELAY_NANOS, this::eraseDeleted);
+      }
+      deleted.add(persistenceId);
+    }
+  }
+
+  /** Starts to erase the commit files that have batches of deleted logs. Does not block. */
+  void eraseDeleted() {
+    Set<String> ids;
+    synchronized (deleted) {
+      ids = Set.copyOf(deleted);
+      deleted.clear();
+    }
+    betweenCommits(() -> erase(ids));
+  }
+
+  /** Erases one file at a time, so that commits can continue in the other one. */
+  private void erase(Set<String> ids) {
+    boolean isInActive = active != null && active.markIfHas(ids);
+    if (flushing.isDone()) {
+      CommitFile spare = flushing.join();
+      if (spare != null && spare.markIfHas(ids)) {
+        flushing = CompletableFuture.supplyAsync(() -> flushWithRetries(spare), flusher);
+      } else {
+        if (isInActive) {
+          flushActive(spare);
+        }
+        return;
+      }
+    }
+    var unused = flushing.thenRun(() -> betweenCommits(() -> erase(ids)));
+  }
+
+  private void flushActive(CommitFile spare) {
+    try {
+      repair(); // deletes the active file if a write to it has failed
+    } catch (IOException e) { // the next commit tries again
+      monitor.failed("emptying the commit log", e);
+      return;
+    }
+    CommitFile used = active;
+    if (used != null) {
+      flushing = CompletableFuture.supplyAsync(() -> flushWithRetries(used), flusher);
+      active = spare;
+    }
+  }
+
+  /** Runs a task while no batch is being committed or offered, unless the store is closing. */
+  private void betweenCommits(Runnable task) {
+    try {
+      committer.execute(
+          () -> {
+            offering.lock();
+            try {
+              if (!closing) {
+                task.run();
+              }
+            } finally {
+              offering.unlock();
+            }
+          });
+    } catch (RejectedExecutionException closed) {
+      // Closing the store deletes the commit files.
+    }
   }
 
   /**
@@ -355,6 +456,7 @@ final class CommitLog {
     private static final long MAGIC = 0x48455241_4C44434CL;
     private static final int VERSION = 1;
     private static final int ALLOCATED_AHEAD = 4 * 1024 * 1024;
+    private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(WriteBuffer.BYTES);
 
     private final Path path;
     private final Storage.File file;
@@ -362,8 +464,13 @@ final class CommitLog {
     /** The log files whose newest batches may be stored only in this file. */
     private final Map<LogFile, EventLog> dirtyFiles = new ConcurrentHashMap<>();
 
+    /** The persistence IDs of the previous use, whose batches may not be overwritten yet. */
+    private Set<String> staleIds = Set.of();
+
+    private volatile boolean mustBeErased;
     private long allocated;
     private long end; // bytes used
+    private long staleEnd; // bytes used in the previous use
 
     private CommitFile(Path path, Storage.File file) {
       this.path = path;
@@ -411,9 +518,13 @@ final class CommitLog {
         return;
       }
       long wanted = Math.max(needed, Math.min(bytesMax, needed + ALLOCATED_AHEAD));
-      var zeros = ByteBuffer.allocateDirect((int) Math.min(WriteBuffer.BYTES, wanted - allocated));
-      while (allocated < wanted) {
-        allocated = file.writeFully(zeros.clear(), allocated);
+      writeZeros(allocated, wanted);
+      allocated = wanted;
+    }
+
+    private void writeZeros(long from, long to) throws IOException {
+      for (long at = from; at < to; ) {
+        at = file.writeFully(ZEROS.slice(0, (int) Math.min(ZEROS.capacity(), to - at)), at);
       }
     }
 
@@ -421,9 +532,36 @@ final class CommitLog {
       file.force();
     }
 
-    /** Empties the file for its next use. All its batches must be durable in their log files. */
+    /** Marks this file for erasure if it may have batches of these logs, and returns the mark. */
+    boolean markIfHas(Set<String> persistenceIds) {
+      if (Stream.concat(staleIds.stream(), ids()).anyMatch(persistenceIds::contains)) {
+        mustBeErased = true;
+      }
+      return mustBeErased;
+    }
+
+    private Stream<String> ids() {
+      return dirtyFiles.values().stream().map(EventLog::persistenceId);
+    }
+
+    /**
+     * Empties the file for its next use. All its batches must be durable in their log files. Unless
+     * the file is marked for erasure, they stay in it until that use ends.
+     */
     void clear() throws IOException {
-      file.writeFully(ByteBuffer.allocate(HEADER_BYTES), 0);
+      writeZeros(0, HEADER_BYTES);
+      if (mustBeErased) {
+        file.force(); // after a power failure, a header before erased groups would look like damage
+        writeZeros(HEADER_BYTES, Math.max(end, staleEnd));
+        file.force();
+        staleIds = Set.of();
+        staleEnd = 0;
+        mustBeErased = false;
+      } else {
+        writeZeros(end, staleEnd);
+        staleIds = ids().collect(Collectors.toSet());
+        staleEnd = end;
+      }
       dirtyFiles.clear();
       end = 0;
     }

@@ -123,7 +123,7 @@ interface CommitStage extends AutoCloseable {
     private final long directBytes;
     private final FsyncThreads fsync;
     private final Queue<Commit> queue = new ConcurrentLinkedQueue<>();
-    private final ExecutorService thread = NodeRuntime.current().pool("herald-store-commit", 1);
+    private final ExecutorService thread;
     private final AtomicBoolean isScheduled = new AtomicBoolean();
     private final BusyTime busy;
     private volatile boolean open = true;
@@ -133,6 +133,7 @@ interface CommitStage extends AutoCloseable {
       this.busy = busy;
       this.monitor = monitor;
       this.commitLog = commitLog;
+      this.thread = commitLog.committer();
       this.directBytes = settings.directCommitBytes();
       this.fsync = new FsyncThreads("herald-store-commit", settings.fsyncThreads());
     }

@@ -216,6 +216,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     context.sync().syncAll();
   }
 
+  CommitLog commitLog() {
+    return commitLog;
+  }
+
   int openFileCount() {
     return context.handles().openCount();
   }
@@ -584,6 +588,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             }
           }
           var unused = context.before().take(persistenceId); // forget the expected sequence number
+          if (replication.isEmpty()) { // otherwise the Raft log takes the place of the commit log
+            commitLog.onDeleted(persistenceId);
+          }
           return Done.getInstance();
         });
   }
