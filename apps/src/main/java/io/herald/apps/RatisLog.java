@@ -71,12 +71,14 @@ final class RatisLog extends UnsynchronizedAppenderBase<ILoggingEvent> {
 
   /**
    * Whether a warning is routine: a late request from a former leader, a request to a group that is
-   * starting or stopping, or one to a node that is down, which Herald reports itself.
+   * starting or stopping, one to a node that is down, which Herald reports itself, or the invalid
+   * entry with which Herald closes a segment of the Raft log.
    */
   private static boolean isRoutine(String text, IThrowableProxy cause) {
     return text.contains("Failed to recognize")
         || text.contains("Failed to appendEntries")
         || text.contains("Failed to installSnapshot")
+        || text.contains("Failed to append (t:" + Long.MAX_VALUE)
         || (cause != null && cause.getClassName().endsWith(".ServerNotReadyException"));
   }
 

@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.io.IOException;
 import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.junit.jupiter.api.Test;
 
 class RatisLogTest {
@@ -26,6 +27,7 @@ class RatisLogTest {
       noisy.warn("failed {}", n, new IOException(new IOException("rejected")));
     }
     noisy.error("late request", new ServerNotReadyException("current state is CLOSING"));
+    noisy.error("Failed to append {}", TermIndex.valueOf(Long.MAX_VALUE, -1));
     noisy.error("closed");
     context.getLogger("org.apache.ratis.Other").warn("lost leadership");
 

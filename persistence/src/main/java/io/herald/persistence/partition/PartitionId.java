@@ -14,6 +14,7 @@ import io.herald.protocol.name.TopicName;
  */
 public record PartitionId(TopicName topic, long incarnation, int index) {
   private static final String MANIFEST = "manifest|";
+  private static final String SEGMENT = "segment|";
   private static final String CURSOR = "cursor|";
   private static final String TOMBSTONE = "tombstone|";
 
@@ -27,7 +28,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
   }
 
   public String segmentPersistenceId(long segment) {
-    return "segment|" + suffix() + "|" + segment;
+    return SEGMENT + suffix() + "|" + segment;
   }
 
   /**
@@ -66,6 +67,10 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
 
   public static boolean isManifest(String persistenceId) {
     return persistenceId.startsWith(MANIFEST);
+  }
+
+  public static boolean isSegment(String persistenceId) {
+    return persistenceId.startsWith(SEGMENT);
   }
 
   public static boolean isCursor(String persistenceId) {

@@ -332,6 +332,7 @@ public final class DiskMonitor implements PeerDisks {
       try {
         machine.makeDurable();
         machine.purgeLog();
+        machine.eraseDeleted();
       } catch (IOException | RuntimeException e) {
         if (machines().contains(machine)) { // otherwise its replica has just been deleted
           error = e instanceof IOException ? Optional.of(describe(e)) : error;

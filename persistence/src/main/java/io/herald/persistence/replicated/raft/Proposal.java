@@ -30,7 +30,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * </pre>
  *
  * <p>The changes are compressed together, so the leader does that once for all followers and for
- * the Raft log.
+ * the Raft log. An entry without changes starts a new file of the Raft log on every replica.
  */
 public final class Proposal implements Message {
   static final int HEADER_BYTES = 16;
@@ -76,7 +76,11 @@ public final class Proposal implements Message {
   }
 
   long number() {
-    return changes.get(0).number();
+    return changes.isEmpty() ? Long.MAX_VALUE : changes.get(0).number();
+  }
+
+  static boolean isEmpty(ByteString entry) {
+    return entry.size() == HEADER_BYTES;
   }
 
   static List<ByteBuffer> changes(ByteBuffer entry) {

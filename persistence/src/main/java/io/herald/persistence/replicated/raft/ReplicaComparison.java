@@ -4,6 +4,7 @@ import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaReport.Difference;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.LogChecksum;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
@@ -271,7 +272,7 @@ public final class ReplicaComparison {
    */
   private static Difference difference(
       String node, String id, long from, LogChecksum events, String what) {
-    boolean hasOffsets = id.startsWith("segment|");
+    boolean hasOffsets = PartitionId.isSegment(id);
     long first = hasOffsets ? events.begin().getLong(0) : -1;
     long last = hasOffsets ? events.end().getLong(0) + events.end().getInt(Long.BYTES) - 1 : -1;
     return Difference.of(node, id, from, events.to(), first, last, what);

@@ -285,7 +285,19 @@ public final class ReplicaGroup {
   public CompletableFuture<Done> commit(long term, ClusterMap map) {
     var change =
         new Proposal.Change(Long.MAX_VALUE, Proposal.mapChange(map), 0, new CompletableFuture<>());
-    return CompletableFuture.completedFuture(new Proposal(term, List.of(change)))
+    return commit(new Proposal(term, List.of(change)));
+  }
+
+  /** Makes all replicas start a new file of the Raft log, if this node leads. Does not block. */
+  void rollLogs() {
+    long term = leadingTerm();
+    if (term > 0) {
+      var unused = commit(new Proposal(term, List.of()));
+    }
+  }
+
+  private CompletableFuture<Done> commit(Proposal unqueued) {
+    return CompletableFuture.completedFuture(unqueued)
         .thenComposeAsync(
             proposal -> submit(RaftClientRequest.writeRequestType(), proposal), proposer)
         .handle((reply, failure) -> Done.getInstance());

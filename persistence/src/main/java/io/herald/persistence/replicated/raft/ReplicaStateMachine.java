@@ -11,6 +11,7 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
@@ -34,6 +35,7 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -57,6 +59,7 @@ import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -114,6 +117,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   private final StoredIdentity identity;
   private final Consumer<String> onConflict;
   private final RaftBudget budget;
+  private final DeletedMessages deleted;
   private final List<RaftMember> founders;
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final Object marking = new Object();
@@ -130,6 +134,8 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   private long bytesAtTrim; // bytes applied up to the index nextTrim
   private long bytesTrimmed;
   private long nextTrim = RaftLog.INVALID_LOG_INDEX;
+  private volatile long rolledIndex = RaftLog.INVALID_LOG_INDEX; // the last entry without changes
+  private long settledIndex = RaftLog.INVALID_LOG_INDEX; // durable at the last call of eraseDeleted
   private int trims; // not shared between threads
   private volatile long storeBytes; // the size of this group's data on disk
   private long measureAtNanos = System.nanoTime(); // not shared between threads
@@ -165,6 +171,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     this.isMine = group.keys();
     this.identity = isMine.identity();
     this.budget = budget;
+    this.deleted = new DeletedMessages(isMine);
     this.storeBytes = store.scanDelayNanos() > 0 ? GroupStatus.Content.UNMEASURED : 0;
     this.founders =
         identity.current().founds(group.number()) ? group.definition().founders() : List.of();
@@ -245,6 +252,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       AppliedState stored = AppliedState.read(directory);
       catchUpIndex = stored.catchUpIndex();
       stored.termStarts().forEach(this::rememberTerm);
+      deleted.resume(stored.index(), files.progress().eraseIndex());
       if (stored.index() >= 0) {
         durable = TermIndex.valueOf(stored.term(), stored.index());
         setLastAppliedTermIndex(durable);
@@ -264,6 +272,25 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     if (termStarts.size() > TERMS_MAX) {
       termStarts.pollFirstEntry();
     }
+  }
+
+  /** Called on the leader before it appends an entry. */
+  @Override
+  public TransactionContext preAppendTransaction(TransactionContext transaction) {
+    if (Proposal.isEmpty(transaction.getClientRequest().getMessage().getContent())) {
+      RatisInternals.rollSegment(started.getRaftLog());
+    }
+    return transaction;
+  }
+
+  /** Called on a follower before it appends an entry, and before an entry is replayed. */
+  @Override
+  public TransactionContext startTransaction(LogEntryProto entry, RaftPeerRole role) {
+    if (Proposal.isEmpty(entry.getStateMachineLogEntry().getLogData())
+        && entry.getIndex() == started.getRaftLog().getNextIndex()) {
+      RatisInternals.rollSegment(started.getRaftLog());
+    }
+    return super.startTransaction(entry, role);
   }
 
   @Override
@@ -297,13 +324,20 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   private synchronized CompletableFuture<Message> apply(LogEntryProto entry) {
     ByteBuffer content =
         entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer().slice();
+    long index = entry.getIndex();
+    if (Proposal.isEmpty(entry.getStateMachineLogEntry().getLogData())) {
+      rolledIndex = index;
+    }
     Proposal own = null;
     List<CompletableFuture<?>> all = List.of();
     try {
       own = group.queue().proposalOf(content);
       all =
           Proposal.apply(
-              entry.getTerm(), content, change -> isMine.apply(store, change), this::onMap);
+              entry.getTerm(),
+              content,
+              change -> onChange(index, change),
+              map -> onMap(index, map));
       for (int i = 0; i < all.size(); i++) {
         var unused = all.get(i).whenComplete(this::logUnreadable);
         if (own != null) {
@@ -321,8 +355,17 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
             .exceptionally(failure -> null); // the proposing node handles the failure
     count(content, whole);
     applying = applying.isDone() ? whole : applying.thenCombine(whole, (one, other) -> null);
-    updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
+    updateLastAppliedTermIndex(entry.getTerm(), index);
     return whole.thenApply(done -> Message.EMPTY);
+  }
+
+  private CompletableFuture<?> onChange(long index, ByteBuffer change) {
+    try {
+      deleted.onChange(index, StoreChange.persistenceId(change), StoreChange.isPurge(change));
+    } catch (RuntimeException malformed) {
+      return CompletableFuture.failedFuture(new UnreadableException(malformed));
+    }
+    return isMine.apply(store, change);
   }
 
   private void count(ByteBuffer entry, CompletableFuture<?> written) {
@@ -356,7 +399,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
    * Applies a new cluster map. If the map splits this group, the store is fsynced first. After the
    * split, this group's Raft log can no longer be replayed to recover the data that has moved.
    */
-  private void onMap(ClusterMap map) {
+  private void onMap(long index, ClusterMap map) {
     if (!identity.current().splits(group.number(), map)) {
       identity.learn(map);
       return;
@@ -378,6 +421,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       onDiskError(e);
       throw new UncheckedIOException(e);
     }
+    deleted.onSplit(index);
     LOG.info("Raft group {} has split off group {}", group.number(), child);
   }
 
@@ -457,6 +501,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     synchronized (marking) {
       // Record nothing if a catch-up began during the fsync. It may have deleted logs.
       if (isInLog && !isClosed && isIntact() && !isCopying && catchUpIndex == before) {
+        files.progress().mustErase(deleted.lastIndex()); // the deletions will not be replayed
         writeMark(applied, lengths);
         bytesDurable = now.bytes();
       }
@@ -503,10 +548,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       boolean isLong =
           bytes.get() - bytesAtTrim >= kept
               || (isResizing && bytes.get() - bytesTrimmed >= 2 * kept);
-      // Do not purge the Raft log during or right after a catch-up, until replication has resumed.
-      // Ratis would treat the copied state as committed, and search the log forever for entries
-      // that this replica never received.
-      if (durable == null || !isLong || isClosed || isCopying || awaitsResume()) {
+      if (!isLong || !mayPurge()) {
         return;
       }
       bytesTrimmed = bytesAtTrim;
@@ -515,6 +557,50 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       nextTrim = durable.getIndex();
     }
     var unused = division().getRaftLog().purge(end);
+  }
+
+  /**
+   * False during and right after a catch-up, until replication has resumed. Ratis would treat the
+   * copied state as committed, and search the log forever for entries that it never received.
+   */
+  private boolean mayPurge() {
+    return durable != null && !isClosed && !isCopying && !awaitsResume();
+  }
+
+  /**
+   * Purges the entries that contain deleted messages. That takes up to three calls: the leader
+   * makes all replicas close the file with those entries, and each replica then purges only entries
+   * that were durable at its previous call, so that the followers have had time to receive them.
+   */
+  public void eraseDeleted() throws IOException {
+    long last = deleted.lastIndex();
+    long before;
+    synchronized (this) {
+      if (last < 0 || !mayPurge()) {
+        return;
+      }
+      before = Math.min(settledIndex + 1, durable.getIndex()); // the log keeps one entry
+      settledIndex = durable.getIndex();
+    }
+    // Ratis itself starts a new file in each term.
+    if (last > rolledIndex && termStarts.values().stream().allMatch(first -> first <= last)) {
+      group.rollLogs();
+    }
+    RaftLog log = division().getRaftLog();
+    if (last >= log.getStartIndex()) {
+      OptionalLong end = files.segmentEnds(last).filter(index -> index < before).max();
+      if (end.isPresent() && !isNeededAfterCatchUp(end.getAsLong())) {
+        var unused = log.purge(end.getAsLong() + 1); // Ratis ignores an index that it has seen
+      }
+    }
+  }
+
+  /** Whether a follower that is catching up would have to start again if an entry were purged. */
+  private boolean isNeededAfterCatchUp(long index) {
+    long[] matching = started.getInfo().getFollowerMatchIndices(); // null unless this node leads
+    return isServingCatchUp()
+        && matching != null
+        && Arrays.stream(matching).anyMatch(match -> match <= index);
   }
 
   /**
@@ -532,7 +618,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     } catch (RaftLogIOException unreadable) {
       makeDurable();
       long start = log.getStartIndex();
-      if (durable != null && !isCopying && !awaitsResume()) {
+      if (mayPurge()) {
         var unused = log.purge(durable.getIndex());
       }
       if (log.getStartIndex() != start) {

@@ -26,6 +26,7 @@ import org.apache.ratis.server.storage.RaftStorageDirectory;
  * <pre>
  *  0  last fsynced entry:  0 (8), index (8), CRC32C of both (4)
  * 20  last applied entry:  term (8), index (8), CRC32C of both (4)
+ * 40  last entry to erase: 0 (8), index (8), CRC32C of both (4); this one is fsynced
  * </pre>
  */
 public final class LogProgress implements Closeable {
@@ -33,12 +34,14 @@ public final class LogProgress implements Closeable {
   private static final int RECORD_BYTES = 2 * Long.BYTES + Integer.BYTES;
   private static final int SYNCED_AT = 0;
   private static final int APPLIED_AT = RECORD_BYTES;
+  private static final int ERASE_AT = 2 * RECORD_BYTES;
 
   private final Path path;
   private final FileChannel file;
   private final DiskTimer timer;
   private volatile TermIndex applied;
   private volatile long syncedIndex;
+  private volatile long eraseIndex;
   private long syncedIndexMax = Long.MAX_VALUE; // lower during a truncation; guarded by this
 
   /** Opens or creates the file in a group's directory. {@code content} is empty if it is new. */
@@ -47,6 +50,7 @@ public final class LogProgress implements Closeable {
     this.timer = timer;
     this.applied = read(content, APPLIED_AT);
     this.syncedIndex = syncedIndex(content);
+    this.eraseIndex = read(content, ERASE_AT).getIndex();
     Files.createDirectories(path.getParent());
     this.file = FileChannel.open(path, CREATE, WRITE);
   }
@@ -94,6 +98,20 @@ public final class LogProgress implements Closeable {
     }
   }
 
+  /** The last entry that must be purged because it has deleted messages; −1 if there is none. */
+  public long eraseIndex() {
+    return eraseIndex;
+  }
+
+  /** Durably raises {@link #eraseIndex}. Calls must not overlap. */
+  public void mustErase(long index) throws IOException {
+    if (index > eraseIndex) {
+      write(ERASE_AT, 0, index);
+      timer.run("fsync of", path, () -> file.force(false));
+      eraseIndex = index;
+    }
+  }
+
   private void write(int position, long term, long index) throws IOException {
     ByteBuffer record = encode(term, index);
     while (record.hasRemaining()) {
@@ -111,7 +129,8 @@ public final class LogProgress implements Closeable {
   /** A record that is missing or corrupt reads as index −1, like one that was never written. */
   private static TermIndex read(byte[] content, int position) {
     ByteBuffer record =
-        ByteBuffer.wrap(Arrays.copyOf(content, 2 * RECORD_BYTES)).slice(position, RECORD_BYTES);
+        ByteBuffer.wrap(Arrays.copyOf(content, position + RECORD_BYTES))
+            .slice(position, RECORD_BYTES);
     long term = record.getLong(0);
     long index = record.getLong(Long.BYTES);
     return record.equals(encode(term, index))

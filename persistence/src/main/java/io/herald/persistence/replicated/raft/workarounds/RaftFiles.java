@@ -24,6 +24,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -150,6 +151,16 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     }
     Segment newest = all.get(all.size() - 1);
     return newest.isOpen() ? newest.skipTo(Long.MAX_VALUE, newest.content()) : newest.last();
+  }
+
+  /**
+   * The last index of each closed segment that has entries up to an index, in order. Ratis purges
+   * only whole segments, but does not tell where they end.
+   */
+  public LongStream segmentEnds(long index) throws IOException {
+    return segments(directory.getParent()).stream()
+        .filter(segment -> !segment.isOpen() && segment.first() <= index)
+        .mapToLong(Segment::last);
   }
 
   /**

@@ -7,6 +7,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.MetadataProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftGroupMemberId;
@@ -45,6 +47,26 @@ public final class RatisInternals {
     } catch (ReflectiveOperationException otherRatis) {
       throw new LinkageError("the internals of the Ratis log have changed", otherRatis);
     }
+  }
+
+  /**
+   * Closes the open segment of a log, so that it can be purged. Ratis does that only when a segment
+   * is full or the term changes. This offers it an entry of a later term with an invalid index:
+   * Ratis rolls the segment, and then rejects the entry. Call this only from a callback that Ratis
+   * makes just before it appends an entry.
+   */
+  public static void rollSegment(RaftLog log) {
+    var invalid =
+        LogEntryProto.newBuilder()
+            .setTerm(Long.MAX_VALUE)
+            .setIndex(RaftLog.INVALID_LOG_INDEX)
+            .setMetadataEntry(MetadataProto.getDefaultInstance()); // others are rejected earlier
+    try {
+      var unused = log.appendEntry(invalid.build());
+    } catch (IllegalStateException rejected) {
+      return;
+    }
+    throw new LinkageError("the Ratis log has accepted an invalid entry");
   }
 
   /**

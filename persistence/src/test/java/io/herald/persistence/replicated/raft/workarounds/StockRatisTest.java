@@ -52,6 +52,7 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.ServerFactory;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogBase;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -100,6 +101,21 @@ class StockRatisTest {
     assertThat(own.getRaftLog().getLastCommittedIndex()).isEqualTo(-1);
     unused = server.appendEntries(heartbeat);
     assertThat(own.getRaftLog().getLastCommittedIndex()).isZero();
+  }
+
+  @Test
+  void theOpenSegmentIsNeverPurged() throws Exception {
+    RaftLog log = start(NEVER, "self", "a", "b").getRaftLog();
+    RatisInternals.rollSegment(log); // there is no segment yet
+    var unused = server.appendEntries(firstEntry());
+    log.purge(0).join();
+    assertThat(log.get(0)).isNotNull();
+
+    RatisInternals.rollSegment(log);
+    RatisInternals.rollSegment(log); // the new segment is empty
+    assertThat(log.getLastEntryTermIndex().getIndex()).isZero();
+    log.purge(1).join();
+    assertThat(log.get(0)).isNull();
   }
 
   @Test
@@ -305,6 +321,7 @@ class StockRatisTest {
     RaftServerConfigKeys.setSleepDeviationThreshold(properties, NEVER);
     RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
     RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(properties, false);
+    RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
     var parameters = new Parameters();
     parameters.put(Stub.class.getName(), new SilentPeers(), RpcFactory.class);
     server =
