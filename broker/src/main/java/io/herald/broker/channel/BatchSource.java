@@ -388,7 +388,7 @@ final class BatchSource {
       isFromArchive = stored.isArchived();
       readingFrom = stored;
       Segment segment = stored.current().get();
-      compactedTo = segment != null && segment.isCompacted() ? segment.completeFrom() : 0;
+      compactedTo = segment == null ? 0 : segment.compactedTo();
       long groupBytes = (budget.bytesMax() - budget.bytes()) / READS_PER_BUDGET;
       reading = context.history().read(stored, ledger.readOffset(), groupBytes);
     }

@@ -199,7 +199,7 @@ class SegmentPlannerTest {
           SegmentTimes.NONE.sealed(number, 0),
           OffsetIndex.EMPTY,
           isCompacted ? count : 0,
-          isCompacted ? tail : base,
+          isCompacted ? tail : 0,
           place == Place.EVICTED ? copy.evicted() : copy);
     }
 

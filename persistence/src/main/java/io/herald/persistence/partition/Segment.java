@@ -10,8 +10,8 @@ package io.herald.persistence.partition;
  * @param bytes total size of its frames; 0 while it is open
  * @param index the sparse offset index; empty while it is open
  * @param carriedCount the number of messages if the segment is compacted; otherwise 0
- * @param completeFrom it has every message from this offset on; above {@code baseOffset} only if it
- *     is compacted
+ * @param compactedTo compaction has removed no message at or after this offset; 0 if it is not
+ *     compacted
  * @param archived its copy in the archive; {@link ArchivedCopy#NONE} if there is none
  */
 public record Segment(
@@ -22,7 +22,7 @@ public record Segment(
     SegmentTimes times,
     OffsetIndex index,
     long carriedCount,
-    long completeFrom,
+    long compactedTo,
     ArchivedCopy archived) {
 
   /** An uncompacted segment, which contains every message in its range. */
@@ -33,7 +33,7 @@ public record Segment(
       long bytes,
       SegmentTimes times,
       OffsetIndex index) {
-    this(number, baseOffset, endOffset, bytes, times, index, 0, baseOffset, ArchivedCopy.NONE);
+    this(number, baseOffset, endOffset, bytes, times, index, 0, 0, ArchivedCopy.NONE);
   }
 
   public static Segment open(long number, long baseOffset) {
@@ -49,12 +49,17 @@ public record Segment(
   Segment withCoarseIndex(long entryBytes) {
     OffsetIndex coarse = index.thinnedTo((int) Math.max(1, bytes / entryBytes));
     return new Segment(
-        number, baseOffset, endOffset, bytes, times, coarse, carriedCount, completeFrom, archived);
+        number, baseOffset, endOffset, bytes, times, coarse, carriedCount, compactedTo, archived);
   }
 
   /** The offset of its first message, which compaction may have moved past {@code baseOffset}. */
   public long firstOffset() {
     return isCompacted() && index.size() > 0 ? index.offset(0) : baseOffset;
+  }
+
+  /** The offset from which it has every message. */
+  public long completeFrom() {
+    return Math.max(baseOffset, compactedTo);
   }
 
   public boolean isCompacted() {
@@ -78,12 +83,12 @@ public record Segment(
 
   public Segment with(ArchivedCopy copy) {
     return new Segment(
-        number, baseOffset, endOffset, bytes, times, index, carriedCount, completeFrom, copy);
+        number, baseOffset, endOffset, bytes, times, index, carriedCount, compactedTo, copy);
   }
 
   Segment with(SegmentTimes changed) {
     return new Segment(
-        number, baseOffset, endOffset, bytes, changed, index, carriedCount, completeFrom, archived);
+        number, baseOffset, endOffset, bytes, changed, index, carriedCount, compactedTo, archived);
   }
 
   /** The number of messages in a sealed segment. */
