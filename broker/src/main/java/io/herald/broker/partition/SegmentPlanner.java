@@ -407,15 +407,7 @@ final class SegmentPlanner {
   }
 
   private long dropTo() {
-    long bytes = storedBytes;
-    long upTo = 0;
-    for (Segment each : sealed()) {
-      if (!retention.limit().dropsOldest() || !retention.isFull(bytes)) {
-        break;
-      }
-      upTo = each.endOffset();
-      bytes -= each.bytes();
-    }
+    long upTo = retention.limit().dropTo(sealed(), storedBytes);
     return upTo > Math.max(cursors.finishedTo(), log.manifest().droppedTo()) ? upTo : 0;
   }
 
