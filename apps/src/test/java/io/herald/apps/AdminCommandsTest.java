@@ -304,8 +304,13 @@ class AdminCommandsTest {
     expectUnconfirmed("channel", "create", "risky", "c", "--from=end");
     lines("channel", "create", "risky", "c");
     expectUnconfirmed("channel", "seek", "risky", "c", "--to=end", "--partition=0");
+    assertThat(err.toString(UTF_8)).contains("can be undone for 72h by seeking the channel back");
     expectUnconfirmed("channel", "empty", "risky", "c");
+    assertThat(err.toString(UTF_8)).contains("can be undone for 72h by seeking the channel back");
     expectUnconfirmed("topic", "delete", "risky");
+    assertThat(err.toString(UTF_8)).contains("this cannot be undone");
+    expectUnconfirmed("topic", "config", "risky", "ttl=1ms");
+    expectUnconfirmed("channel", "config", "risky", "c", "skip=true");
     assertThat(lines("channel", "seek", "risky", "c", "--to=end", "--partition=0", "--yes").get(0))
         .startsWith("0 replayed, 2 skipped");
     assertThat(lines("channel", "seek", "risky", "c", "--to=beginning", "--partition=0").get(0))

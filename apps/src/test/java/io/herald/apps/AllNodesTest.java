@@ -170,6 +170,16 @@ class AllNodesTest {
         () -> json("topic describe bills").path("messages").asInt(), // asks the registry's nodes
         count -> count == 2);
     assertThat(json("channel describe bills billing").path("depth").asInt()).isEqualTo(2);
+    NODES.get(0).post("/channel/empty?topic=bills&channel=billing");
+    Path skip =
+        Files.writeString(
+            directory.resolve("skip.yaml"), "bills: {channels: {billing: {skip: true}}}");
+    assertThat(herald("topic", "apply", skip.toString(), "--server=" + http(0))).isNotZero();
+    assertThat(err.toString(UTF_8)).contains("would discard 1 unfinished message", "needs --yes");
+    assertThat(NODES.get(0).text("/channel/config?topic=bills&channel=billing"))
+        .as("the node without a backlog")
+        .doesNotContain("\"true\"");
+    NODES.get(0).publish("bills", "two");
     assertThat(text("channel pause bills billing"))
         .isEqualTo("paused channel billing of topic bills on 2 nodes\n");
     for (NodeUnderTest node : NODES) {

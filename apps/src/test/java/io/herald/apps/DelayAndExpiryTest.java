@@ -125,7 +125,7 @@ class DelayAndExpiryTest {
     }
     Duration ttl = Await.shortTimeout().multipliedBy(2);
     publishLater(0, 1, ttl.multipliedBy(3));
-    node.post("/topic/config?topic=t&ttl=" + ttl.toMillis() + "ms");
+    node.post("/topic/config?topic=t&confirm=true&ttl=" + ttl.toMillis() + "ms");
     Await.until(
         "six messages have expired",
         () -> node.counts("t", "c").path("expired").asLong(),

@@ -133,6 +133,7 @@ class EveryPortAccessTest {
       GET /view/keys?topic=web&channel=c | read
       GET /view/publishers?topic=web | read
       GET /view/config?topic=web | read
+      GET /view/undo?topic=web&action=empty | read
       GET /view/nodes | read*
       GET /view/node?node=NODE | read*
       GET /view/connections | read*

@@ -144,6 +144,7 @@ class OpenApiTest {
             "GET /channel/config" + CHANNEL,
             "GET /topic/config?topic=t",
             "GET /topic/describe?topic=t",
+            "GET /topic/undo?topic=t&action=empty",
             "GET /topic/publishers?topic=t",
             "GET /stats?format=json",
             "GET /stats/history?topic=t&points=2",

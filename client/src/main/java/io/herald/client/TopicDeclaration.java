@@ -92,7 +92,8 @@ public final class TopicDeclaration {
    * @param lookups lookup addresses (host:port or URLs) of one cluster; the first one that responds
    *     is used
    * @throws BrokerRejectedException if the declaration is invalid or conflicts with the existing
-   *     topic, or if the caller lacks the admin role
+   *     topic, if a changed setting would discard unfinished messages at once, or if the caller
+   *     lacks the admin role
    * @throws IOException if no lookup responds, or none is a Herald node
    */
   public void apply(ClientSettings settings, String... lookups) throws IOException {

@@ -2,6 +2,7 @@ package io.herald.console;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.seek.Undo;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.console.Nodes.Gathered;
@@ -37,15 +38,12 @@ record Changes(
   /** Topic changes, which every node that has the topic must apply. */
   private static final Set<String> OF_TOPIC =
       Set.of(
-          "topic/apply",
-          "topic/config",
           "topic/empty",
           "topic/skip-lost",
           "topic/partition/expand",
           "topic/pause",
           "topic/unpause",
           "channel/cancel",
-          "channel/config",
           "channel/empty",
           "channel/pause",
           "channel/redrive",
@@ -53,6 +51,10 @@ record Changes(
           "channel/unpause",
           "message/trace/enable",
           "message/trace/disable");
+
+  /** Topic changes that need a confirmation if a new setting would discard messages. */
+  private static final Set<String> OF_SETTINGS =
+      Set.of("topic/apply", "topic/config", "channel/config");
 
   /** Changes that may be limited to one node, because independent nodes can assign the same ID. */
   private static final Set<String> BY_ID = Set.of("channel/redrive", "channel/unblock");
@@ -70,7 +72,15 @@ record Changes(
    * The outcome of a change. Success on one node is enough, because the others may not have the
    * topic or channel.
    */
-  record Outcome(Map<String, JsonNode> answers, List<Problem> problems) {}
+  record Outcome(Map<String, JsonNode> answers, List<Problem> problems) {
+    /** A text field of the answers that have it, by node. */
+    Map<String, String> texts(String field) {
+      Map<String, String> texts = new TreeMap<>();
+      answers.forEach((node, answer) -> texts.put(node, answer.path(field).asText()));
+      texts.values().removeIf(String::isEmpty);
+      return texts;
+    }
+  }
 
   /**
    * Applies a change.
@@ -139,6 +149,9 @@ record Changes(
     if (path.equals("channel/seek") || path.equals("channel/create")) {
       return seek(topicNodes, user, path, path.equals("channel/seek") ? "to" : "from");
     }
+    if (OF_SETTINGS.contains(path)) {
+      return configure(topicNodes, user, method, path, body);
+    }
     if (BY_ID.contains(path) && query.find("node").isPresent()) {
       Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
       return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
@@ -177,6 +190,23 @@ record Changes(
         .thenApply(Changes::outcome);
   }
 
+  /** Changes settings on all nodes, or on none if any of them asks for a confirmation. */
+  private CompletionStage<Outcome> configure(
+      List<Node> topicNodes, ConsoleUser user, String method, String path, byte[] body) {
+    String raw = user.rawQuery();
+    String target = "/" + path + "?" + without(raw, "dry_run");
+    if (topicNodes.size() == 1
+        || QueryParameters.parse(raw).discardPolicy() != DiscardPolicy.REJECT) {
+      return all(topicNodes, user, method, "/" + path + "?" + raw, body);
+    }
+    return all(topicNodes, user, method, target + "&dry_run=true", body)
+        .thenCompose(
+            preview -> {
+              DiscardPolicy.REJECT.check(DiscardPolicy.ofNodes(preview.texts("discards")));
+              return all(topicNodes, user, method, target, body);
+            });
+  }
+
   /**
    * Seeks or creates a channel on all nodes. As with the partitions of one node, a node whose log
    * starts after the target time seeks to its beginning, unless that is true of all nodes.
@@ -194,7 +224,11 @@ record Changes(
     return seek(topicNodes, user, path, position, without(raw, "dry_run") + "&dry_run=true")
         .thenCompose(
             preview -> {
-              DiscardPolicy.REJECT.check(skipped(preview));
+              long skipped = skipped(preview);
+              String undo = DiscardPolicy.ofNodes(preview.texts("undo")).orElse(Undo.UNKNOWN);
+              DiscardPolicy.REJECT.check(
+                  Optional.of(DiscardPolicy.describe(skipped) + "; " + undo)
+                      .filter(any -> skipped > 0));
               return seek(topicNodes, user, path, position, raw);
             });
   }

@@ -126,7 +126,8 @@ final class Views {
       case "reasons" -> messageViews::reasons;
       case "keys" -> messageViews::keys;
       case "publishers" -> this::publishers;
-      case "config" -> this::config;
+      case "config" -> (user, query) -> ofEachNode(user, query, configPath(query));
+      case "undo" -> (user, query) -> ofEachNode(user, query, "/topic/undo?");
       case "nodes" -> this::nodes;
       case "node" -> this::node;
       case "connections" -> this::connections;
@@ -622,15 +623,18 @@ final class Views {
     return isDescending ? ascending.reversed() : ascending;
   }
 
-  /** The settings on each node; they can differ between independent nodes. */
-  private record Settings(Map<String, JsonNode> nodes, List<Problem> problems) {}
+  /** The response of each node that has a topic; they can differ between independent nodes. */
+  private record ByNode(Map<String, JsonNode> nodes, List<Problem> problems) {}
 
-  private CompletionStage<Settings> config(ConsoleUser user, QueryParameters query) {
+  private static String configPath(QueryParameters query) {
+    return query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
+  }
+
+  private CompletionStage<ByNode> ofEachNode(ConsoleUser user, QueryParameters query, String path) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String path = query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
     return nodes
         .get(nodes.heralds(topic), user, path + user.rawQuery())
-        .thenApply(gathered -> new Settings(gathered.orThrow().byName(), gathered.problems()));
+        .thenApply(gathered -> new ByNode(gathered.orThrow().byName(), gathered.problems()));
   }
 
   private record NodeList(

@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_TOPIC;
+import static io.herald.http.route.Access.READ_TOPIC;
 import static java.util.function.Predicate.not;
 
 import akka.http.javadsl.model.HttpResponse;
@@ -14,18 +15,20 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.PartitionRequest;
-import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.ChannelSeek;
+import io.herald.broker.seek.DescribeUndo;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.broker.seek.Undo;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.Cancelled;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
 import io.herald.http.response.ResponseBodies.LostSkipped;
 import io.herald.http.response.ResponseBodies.Moved;
 import io.herald.http.response.ResponseBodies.Unblocked;
+import io.herald.http.response.ResponseBodies.UndoDescription;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
@@ -59,6 +62,7 @@ record ChannelRoutes(Broker broker) {
         .add("POST", "/channel/create", ADMIN_TOPIC, it -> of.apply(it).create(it))
         .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
         .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
+        .addOwn("GET", "/topic/undo", READ_TOPIC, it -> of.apply(it).undo(it))
         .addOwn("POST", "/topic/skip-lost", ADMIN_TOPIC, it -> of.apply(it).skipLost(it))
         .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, it -> of.apply(it).cancel(it))
         .addOwn("POST", "/channel/unblock", ADMIN_TOPIC, it -> of.apply(it).unblock(it));
@@ -83,7 +87,14 @@ record ChannelRoutes(Broker broker) {
             channel,
             SeekParameter.parse("from", from.get()),
             exchange.query().discardPolicy())
-        .thenApply(answers -> new ChannelCreated(topic, channel, answers.rows(Position.class)));
+        .thenApply(
+            effect ->
+                new ChannelCreated(
+                    topic,
+                    channel,
+                    effect.partitions().rows(Position.class),
+                    effect.warnings(),
+                    effect.undo()));
   }
 
   private CompletionStage<Moved> seek(Exchange exchange) {
@@ -115,12 +126,12 @@ record ChannelRoutes(Broker broker) {
     boolean isDryRun = policy == DiscardPolicy.DRY_RUN;
     return new ChannelSeek(broker)
         .seek(topic, channel, target, partition(exchange.query(), target), policy)
-        .thenApply(answers -> moved(topic, channel, isDryRun, answers));
+        .thenApply(effect -> moved(topic, channel, isDryRun, effect));
   }
 
   private static Moved moved(
-      TopicName topic, ChannelName channel, boolean isDryRun, PartitionResults answers) {
-    Collection<SeekResult> all = answers.as(SeekResult.class).values();
+      TopicName topic, ChannelName channel, boolean isDryRun, ChannelSeek.Effect effect) {
+    Collection<SeekResult> all = effect.partitions().as(SeekResult.class).values();
     return new Moved(
         topic,
         channel,
@@ -128,7 +139,24 @@ record ChannelRoutes(Broker broker) {
         sum(all, SeekResult::replayed),
         sum(all, SeekResult::skipped),
         sum(all, SeekResult::dropped),
-        answers.rows(SeekResult.class));
+        effect.partitions().rows(SeekResult.class),
+        effect.warnings(),
+        effect.undo());
+  }
+
+  /** Says whether emptying or deleting the topic, or the given channel, could be undone. */
+  private CompletionStage<UndoDescription> undo(Exchange exchange) {
+    Optional<ChannelName> channel = exchange.query().find("channel").map(any -> exchange.channel());
+    String action = exchange.query().find("action").orElse("");
+    if (!action.equals("empty") && !action.equals("delete")) {
+      throw HttpError.invalid("action: must be empty or delete");
+    } else if (action.equals("delete") && channel.isEmpty()) {
+      throw HttpError.invalid("channel: required, because deleting a topic can never be undone");
+    }
+    Undo.Action ofChannel = action.equals("delete") ? Undo.Action.DELETE_CHANNEL : Undo.Action.SKIP;
+    return new DescribeUndo(channel, PartitionRequest.ALL)
+        .text(broker, exchange.topic(), channel.isPresent() ? ofChannel : Undo.Action.EMPTY_TOPIC)
+        .thenApply(UndoDescription::new);
   }
 
   private static long sum(Collection<SeekResult> all, ToLongFunction<SeekResult> count) {

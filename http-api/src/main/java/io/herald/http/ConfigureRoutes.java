@@ -6,8 +6,10 @@ import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.READ_TOPIC;
 
 import io.herald.broker.Broker;
+import io.herald.broker.inspect.PreviewSettings;
 import io.herald.broker.redrive.DeadLetterPath;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.OrderingRules;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
@@ -115,11 +117,41 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     if (change.values().isEmpty()) {
       throw HttpError.invalid("no setting given; add NAME=VALUE");
     }
-    return rejectCycle(topic, channel.map(name -> Map.of(name, change.values())).orElse(Map.of()))
-        .thenCompose(done -> broker.change(topic, change))
+    DiscardPolicy policy = exchange.query().discardPolicy();
+    Map<ChannelName, Map<String, String>> ofChannel =
+        channel.map(name -> Map.of(name, change.values())).orElse(Map.of());
+    var preview = new PreviewSettings(channel.isEmpty() ? change.values() : Map.of(), ofChannel);
+    return rejectCycle(topic, ofChannel)
+        .thenCompose(done -> check(topic, preview, policy))
+        .thenCompose(
+            warning ->
+                policy == DiscardPolicy.DRY_RUN
+                    ? show(topic, channel, false).thenApply(current -> current.with(warning))
+                    : change(topic, change));
+  }
+
+  private CompletionStage<Config> change(TopicName topic, ConfigChange change) {
+    return broker
+        .change(topic, change)
         .thenCompose(
             done ->
-                BrokerException.afterStoring(show(topic, channel, isAboutOrder(change.values()))));
+                BrokerException.afterStoring(
+                    show(topic, change.channel(), isAboutOrder(change.values()))));
+  }
+
+  /** Applies the policy to a change, and returns what the change would discard at once. */
+  private CompletionStage<Optional<String>> check(
+      TopicName topic, PreviewSettings preview, DiscardPolicy policy) {
+    if (policy == DiscardPolicy.CONFIRMED) {
+      return CompletableFuture.completedStage(Optional.empty());
+    }
+    return preview
+        .warning(broker, topic)
+        .thenApply(
+            warning -> {
+              policy.check(warning);
+              return warning;
+            });
   }
 
   private static boolean isAboutOrder(Map<String, String> values) {
@@ -134,8 +166,10 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
   /** Creates the topic and its channels if they do not exist, and applies the declared settings. */
   private CompletionStage<Declared> apply(Exchange exchange, byte[] body) {
     TopicName topic = exchange.topic();
+    DiscardPolicy policy = exchange.query().discardPolicy();
     return exchange
-        .withMemory(DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body)))
+        .withMemory(
+            DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body), policy))
         .thenApply(
             declared -> {
               exchange.remark(
@@ -144,17 +178,28 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
             });
   }
 
-  private CompletionStage<Declared> apply(TopicName topic, DeclarationBody wanted) {
+  private CompletionStage<Declared> apply(
+      TopicName topic, DeclarationBody wanted, DiscardPolicy policy) {
     int partitions = initialPartitions(wanted);
     return rejectCycle(topic, wanted.channels())
         .thenCompose(done -> ifExists(topic))
         .thenCompose(
             before ->
-                broker
-                    .createTopic(topic, partitions, wanted.isOrdered())
-                    .thenCompose(done -> broker.ask(topic, wanted.request()))
+                check(topic, wanted.preview(before), policy)
                     .thenCompose(
-                        answers -> BrokerException.afterStoring(expand(topic, wanted, before))))
+                        warning ->
+                            policy == DiscardPolicy.DRY_RUN
+                                ? CompletableFuture.completedStage(
+                                    new Declared(topic, wanted.dryRun(before), List.of(), warning))
+                                : apply(topic, wanted, partitions, before)));
+  }
+
+  private CompletionStage<Declared> apply(
+      TopicName topic, DeclarationBody wanted, int partitions, Optional<ConfigShown> before) {
+    return broker
+        .createTopic(topic, partitions, wanted.isOrdered())
+        .thenCompose(done -> broker.ask(topic, wanted.request()))
+        .thenCompose(answers -> BrokerException.afterStoring(expand(topic, wanted, before)))
         .thenCompose(declared -> BrokerException.afterStoring(withWarnings(declared, wanted)));
   }
 
@@ -182,7 +227,8 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
             shown -> {
               List<String> all = new ArrayList<>(warnings(shown, Map.of()));
               ordered.forEach(each -> all.addAll(warnings(shown, shown.values(Optional.of(each)))));
-              return declared.plus(new Declared(declared.topic(), List.of(), all));
+              return declared.plus(
+                  new Declared(declared.topic(), List.of(), all, Optional.empty()));
             });
   }
 
@@ -213,12 +259,13 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
       TopicName topic, DeclarationBody wanted, int partitions, Optional<ConfigShown> before) {
     List<String> changes = wanted.changes(before);
     if (partitions >= wanted.partitions()) {
-      return CompletableFuture.completedFuture(new Declared(topic, changes, List.of()));
+      return CompletableFuture.completedFuture(
+          new Declared(topic, changes, List.of(), Optional.empty()));
     }
     changes.add("partitions=" + wanted.partitions());
     return broker
         .expandTopic(topic, wanted.partitions(), false)
-        .thenApply(expanded -> new Declared(topic, changes, expanded.warnings()));
+        .thenApply(expanded -> new Declared(topic, changes, expanded.warnings(), Optional.empty()));
   }
 
   private CompletionStage<Void> rejectCycle(
@@ -255,13 +302,15 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
   }
 
   /**
-   * Reads the settings, which are all parameters except topic and channel. Underscores in names
+   * Reads the settings, which are all parameters that have no other meaning. Underscores in names
    * count as dashes.
    */
   private static Map<String, String> values(QueryParameters query, RuntimeSettings settings) {
     Map<String, String> given = query.toMap();
     given.remove("topic");
     given.remove("cluster", "false");
+    given.remove("dry_run");
+    given.remove("confirm");
     if (settings.equals(CHANNEL)) {
       given.remove("channel");
     }
@@ -281,7 +330,8 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
                   topic,
                   channel,
                   settings.all().stream().map(each -> value(each, topic, channel, shown)).toList(),
-                  warns ? warnings(shown, shown.values(channel)) : List.of());
+                  warns ? warnings(shown, shown.values(channel)) : List.of(),
+                  Optional.empty());
             });
   }
 

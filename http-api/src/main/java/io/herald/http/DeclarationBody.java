@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.inspect.PreviewSettings;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.RuntimeSettings;
@@ -164,6 +165,24 @@ record DeclarationBody(
 
   DeclareTopic request() {
     return DeclareTopic.of(partitions, settings, channels);
+  }
+
+  /** The query for the messages that this declaration would discard; a new topic has none. */
+  PreviewSettings preview(Optional<ConfigShown> topic) {
+    Map<ChannelName, Map<String, String>> configured = new TreeMap<>(channels);
+    configured.values().removeIf(Map::isEmpty);
+    return topic.isEmpty()
+        ? new PreviewSettings(Map.of(), Map.of())
+        : new PreviewSettings(settings, configured);
+  }
+
+  /** Like {@link #changes}, with the partitions that would be added. */
+  List<String> dryRun(Optional<ConfigShown> topic) {
+    List<String> changes = changes(topic);
+    if (topic.filter(now -> now.partitions() < partitions).isPresent()) {
+      changes.add(PARTITIONS + "=" + partitions);
+    }
+    return changes;
   }
 
   /** The changes that the topic needs; empty if it already matches, ignoring partitions. */

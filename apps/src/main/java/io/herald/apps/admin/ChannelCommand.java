@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.inspect.ListKeys;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.stats.Count;
 import io.herald.common.text.TimeText;
 import io.herald.http.diagnosis.ChannelWarning;
@@ -144,7 +145,7 @@ public final class ChannelCommand extends CommandGroup {
         TextTable.of(created.partitions())
             .only("NODE", "PARTITION", "OFFSET", "FIRST MESSAGE=TIME")
             .lines());
-    return lines;
+    return TextTable.withWarnings(lines, created.warnings());
   }
 
   /**
@@ -196,6 +197,10 @@ public final class ChannelCommand extends CommandGroup {
     if (!warning.isEmpty()) {
       confirmation.warn(spec, dryRun || consent.isGiven(), "rewind", channel.subject(), warning);
     }
+    if (dryRun || consent.isGiven()) { // otherwise the confirmation says it
+      DiscardPolicy.ofNodes(moved.texts("undo"))
+          .ifPresent(undo -> spec.commandLine().getErr().println("herald: " + undo));
+    }
     if (!dryRun) {
       moved =
           confirmation.change(
@@ -232,7 +237,7 @@ public final class ChannelCommand extends CommandGroup {
         TextTable.of(moved.partitions())
             .only("NODE", "PARTITION", "WAS", "OFFSET", "REPLAYED", "SKIPPED", "DROPPED")
             .lines());
-    return lines;
+    return TextTable.withWarnings(lines, moved.warnings());
   }
 
   @Command(
@@ -318,10 +323,19 @@ public final class ChannelCommand extends CommandGroup {
               index = "2..*",
               paramLabel = "NAME=VALUE",
               description = ConfigTable.CHANGES)
-          List<String> changes)
+          List<String> changes,
+      @Mixin Confirmation.Consent consent)
       throws NodeException {
-    RequestTarget target = channel.subject().at("/channel/config");
-    ConfigTable.print(out, node, target, changes, spec);
+    Subject subject = channel.subject();
+    ConfigTable.print(
+        out,
+        node,
+        subject.to("config"),
+        changes,
+        spec,
+        change ->
+            confirmation.change(
+                spec, consent.isGiven(), "configure", subject, change, node::change));
   }
 
   @Command(name = "pause", description = "Stop delivery from a channel.")

@@ -24,11 +24,12 @@ final class ConfigTable {
       NodeOptions node,
       RequestTarget target,
       List<String> changes,
-      CommandSpec spec)
+      CommandSpec spec,
+      Confirmation.Sender sender)
       throws NodeException {
     boolean isListing = changes == null || changes.isEmpty();
     NodeResponses responses =
-        isListing ? node.ask(target) : node.change(changing(target, changes, spec));
+        isListing ? node.ask(target) : sender.send(changing(target, changes, spec));
     node.print(
         out,
         responses,

@@ -1,7 +1,10 @@
 package io.herald.apps.admin;
 
 import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.seek.Undo;
 import io.herald.common.text.Terminal;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Model.CommandSpec;
@@ -33,14 +36,14 @@ public final class Confirmation {
    * Requires confirmation of an action such as {@code delete}. Throws a ParameterException if there
    * is no terminal, and a NodeException if the user does not type the subject's name.
    *
-   * @param warning says how many unfinished messages the action would discard; empty if unknown
+   * @param warning what the action would discard, and whether it can be undone; may be empty
    */
   void demand(CommandSpec spec, boolean given, String action, Subject subject, String warning)
       throws NodeException {
     if (given) {
       return;
     }
-    String before = warning.isEmpty() ? "" : warning + "; ";
+    String before = warning.isEmpty() ? "" : warning + (terminal == null ? "; " : "\n");
     if (terminal == null) {
       throw new ParameterException(
           spec.commandLine(), before + action + " needs --yes without a terminal");
@@ -52,18 +55,46 @@ public final class Confirmation {
     }
   }
 
-  /** Requires confirmation of an action that discards all unfinished messages of its subject. */
+  /**
+   * Requires confirmation of {@code empty} or {@code delete}, which discard all unfinished messages
+   * of their subject.
+   */
   void demand(CommandSpec spec, boolean given, String action, Subject subject, NodeOptions node)
       throws NodeException {
-    long unfinished;
+    boolean isFinal = action.equals("delete") && subject.channel().isEmpty();
+    List<String> warning = new ArrayList<>();
     try {
-      unfinished = Traffic.read(node, subject, null).unfinished(subject);
-    } catch (NodeException unknown) {
-      unfinished = 0; // failing to read the stats must not block the action
+      Traffic traffic = Traffic.read(node, subject, null);
+      long unfinished = traffic.unfinished(subject);
+      if (unfinished > 0) {
+        warning.add(
+            given
+                ? "unfinished messages to discard: " + unfinished
+                : DiscardPolicy.describe(unfinished));
+      }
+      if (!traffic.responses().isComplete()) {
+        warning.add("the unfinished messages of some nodes could not be counted");
+      }
+    } catch (NodeException unknown) { // failing to read the stats must not block the action
+      warning.add("the unfinished messages could not be counted");
     }
-    demand(spec, given, action, subject, unfinished == 0 ? "" : DiscardPolicy.describe(unfinished));
-    if (unfinished > 0 && given) {
-      spec.commandLine().getErr().println("herald: unfinished messages to discard: " + unfinished);
+    if (!warning.isEmpty() || (isFinal && !given)) {
+      warning.add(isFinal ? "this cannot be undone" : undo(action, subject, node));
+    }
+    demand(spec, given, action, subject, String.join("; ", warning));
+    if (given && !warning.isEmpty()) {
+      spec.commandLine().getErr().println("herald: " + String.join("; ", warning));
+    }
+  }
+
+  /** Says whether, for how long and how the action can be undone. */
+  private static String undo(String action, Subject subject, NodeOptions node) {
+    try {
+      NodeResponses responses = node.ask(subject.at("/topic/undo").with("action", action));
+      String known = DiscardPolicy.ofNodes(responses.texts("undo")).orElse(Undo.UNKNOWN);
+      return responses.isComplete() ? known : known + "; on the other nodes, " + Undo.UNKNOWN;
+    } catch (NodeException unknown) {
+      return Undo.UNKNOWN;
     }
   }
 
@@ -100,7 +131,12 @@ public final class Confirmation {
         if (!rejection.needsConfirmation()) {
           throw rejection;
         }
-        demand(spec, false, action, subject, rejection.getMessage().replaceFirst(";.*", ""));
+        demand(
+            spec,
+            false,
+            action,
+            subject,
+            rejection.getMessage().replace(DiscardPolicy.UNCONFIRMED, ""));
       }
     }
     return sender.send(target.with("confirm", true));

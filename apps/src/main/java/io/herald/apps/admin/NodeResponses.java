@@ -72,6 +72,14 @@ final class NodeResponses {
     return StatsReading.of(byNode, 0).channels(StatsReading.NONE);
   }
 
+  /** A text field of the responses that have it, by node. */
+  Map<String, String> texts(String field) {
+    Map<String, String> texts = new LinkedHashMap<>();
+    byNode.forEach((node, answer) -> texts.put(node, answer.path(field).asText()));
+    texts.values().removeIf(String::isEmpty);
+    return texts;
+  }
+
   /** Deserializes the responses into records. The list is never empty. */
   <T> List<T> read(Class<T> type) throws NodeException {
     List<T> records = new ArrayList<>();

@@ -153,7 +153,8 @@ public final class TopicCommand extends CommandGroup {
   void apply(
       @Mixin NodeOptions node,
       @Parameters(paramLabel = "FILE", description = "YAML or JSON; - is standard input.")
-          String file)
+          String file,
+      @Mixin Confirmation.Consent consent)
       throws NodeException {
     Map<Subject, JsonNode> topics = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> wanted : declarations(file).properties()) {
@@ -162,7 +163,8 @@ public final class TopicCommand extends CommandGroup {
     List<NodeException> failures = new ArrayList<>();
     for (Map.Entry<Subject, JsonNode> wanted : topics.entrySet()) {
       try {
-        apply(node, wanted.getKey(), wanted.getValue().toString().getBytes(StandardCharsets.UTF_8));
+        byte[] body = wanted.getValue().toString().getBytes(StandardCharsets.UTF_8);
+        apply(node, wanted.getKey(), body, consent);
       } catch (NodeException failure) { // one failure does not affect other topics
         failures.add(failure);
       }
@@ -172,11 +174,19 @@ public final class TopicCommand extends CommandGroup {
     }
   }
 
-  private void apply(NodeOptions node, Subject subject, byte[] body) throws NodeException {
+  private void apply(NodeOptions node, Subject subject, byte[] body, Confirmation.Consent consent)
+      throws NodeException {
     NodeResponses responses;
     try {
-      responses = node.change(subject.at("/topic/apply"), body);
-    } catch (NodeException failure) {
+      responses =
+          confirmation.change(
+              spec,
+              consent.isGiven(),
+              "configure",
+              subject,
+              subject.to("apply"),
+              target -> node.change(target, body));
+    } catch (NodeException | ParameterException failure) {
       throw new NodeException(subject + ": " + failure.getMessage(), failure);
     }
     node.print(
@@ -283,10 +293,19 @@ public final class TopicCommand extends CommandGroup {
               index = "1..*",
               paramLabel = "NAME=VALUE",
               description = ConfigTable.CHANGES)
-          List<String> changes)
+          List<String> changes,
+      @Mixin Confirmation.Consent consent)
       throws NodeException {
-    RequestTarget target = topic.subject().at("/topic/config");
-    ConfigTable.print(out, node, target, changes, spec);
+    Subject subject = topic.subject();
+    ConfigTable.print(
+        out,
+        node,
+        subject.to("config"),
+        changes,
+        spec,
+        change ->
+            confirmation.change(
+                spec, consent.isGiven(), "configure", subject, change, node::change));
   }
 
   @Command(name = "pause", description = "Stop passing a topic's messages to its channels.")

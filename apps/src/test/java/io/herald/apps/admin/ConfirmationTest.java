@@ -64,7 +64,7 @@ class ConfirmationTest {
     new Confirmation(null).warn(spec, false, "rewind", CHANNEL, "risky");
     assertThatThrownBy(() -> typing("no").warn(spec, false, "rewind", CHANNEL, "risky"))
         .isInstanceOf(NodeException.class);
-    assertThat(prompts).singleElement().asString().startsWith("risky; rewind channel archive");
+    assertThat(prompts).singleElement().asString().startsWith("risky\nrewind channel archive");
   }
 
   private Confirmation typing(String line) {

@@ -72,7 +72,7 @@ final class ConsumerFilters {
     return entry.number;
   }
 
-  private static boolean isFiltering(Subscriber consumer) {
+  static boolean isFiltering(Subscriber consumer) {
     return !consumer.filter().equals(HeaderFilter.NONE);
   }
 

@@ -39,6 +39,19 @@ public record LogExtent(List<Segment> segments) {
   }
 
   /**
+   * Counts the messages from {@code offset} on that compaction has removed from the segments that
+   * start below {@code end}. May undercount within a compacted segment.
+   */
+  public long compactedAway(long offset, long end) {
+    return segments.stream()
+        .filter(each -> each.isCompacted() && each.baseOffset() < end)
+        .mapToLong(
+            each -> each.endOffset() - Math.max(offset, each.baseOffset()) - each.messageCount())
+        .filter(removed -> removed > 0)
+        .sum();
+  }
+
+  /**
    * The offset at which the last {@code count} messages start. If it is inside a compacted segment,
    * fewer messages may follow it.
    */

@@ -90,14 +90,35 @@ public final class PartitionHistory {
     return CompletableFuture.completedFuture(OptionalLong.empty());
   }
 
-  /** The publish time of the first message; empty if the archive fails or is slow to return it. */
-  public CompletionStage<OptionalLong> firstNanosIfAvailable() {
+  /** Like {@link #nanosAt}, but also empty if the archive fails or is slow. */
+  public CompletionStage<OptionalLong> nanosIfAvailable(long offset) {
+    return ifAvailable(offset, nanosAt(offset));
+  }
+
+  /**
+   * The first message from {@code offset} on that was published at {@code nanos} or later; the end
+   * if there is none. Empty if the archive fails or is slow.
+   */
+  public CompletionStage<OptionalLong> firstFromIfAvailable(long offset, long nanos) {
+    return ifAvailable(
+        offset,
+        nanosAt(offset)
+            .thenCompose(
+                first ->
+                    first.isPresent() && first.getAsLong() >= nanos
+                        ? CompletableFuture.completedFuture(offset)
+                        : firstFrom(nanos))
+            .thenApply(found -> OptionalLong.of(Math.max(offset, found))));
+  }
+
+  private CompletionStage<OptionalLong> ifAvailable(
+      long offset, CompletionStage<OptionalLong> read) {
     OptionalLong none = OptionalLong.empty();
-    CompletableFuture<OptionalLong> nanos = NodeArchive.orElse(nanosAt(firstOffset), none);
-    Segment oldest = manifest.segmentFor(firstOffset);
+    CompletableFuture<OptionalLong> result = NodeArchive.orElse(read, none);
+    Segment oldest = manifest.segmentFor(offset);
     return oldest != null && oldest.isEvicted()
-        ? NodeRuntime.current().completeAfter(NodeArchive.OPTIONAL_WAIT, nanos, none)
-        : nanos;
+        ? NodeRuntime.current().completeAfter(NodeArchive.OPTIONAL_WAIT, result, none)
+        : result;
   }
 
   /**

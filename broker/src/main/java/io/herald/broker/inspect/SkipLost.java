@@ -30,6 +30,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
@@ -88,10 +89,13 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
             preview -> {
               Collection<LostMessages> found = preview.as(LostMessages.class).values();
               long discarded = found.stream().mapToLong(LostMessages::discarded).sum();
-              if (found.stream().anyMatch(LostMessages::isIncomplete)) {
-                policy.checkAtLeast(discarded);
+              boolean isIncomplete = found.stream().anyMatch(LostMessages::isIncomplete);
+              if (discarded > 0 || isIncomplete) {
+                String more = isIncomplete ? ", and an unknown number of later ones" : "";
+                policy.check(
+                    Optional.of(
+                        DiscardPolicy.describe(discarded) + more + "; this cannot be undone"));
               }
-              policy.check(discarded);
               return policy == DiscardPolicy.DRY_RUN
                       || found.stream().allMatch(each -> each.objects() == 0)
                   ? CompletableFuture.completedStage(preview)

@@ -53,6 +53,9 @@ public interface ChannelAccess {
   /** The channel's consumers, by connection ID. */
   Map<Long, ClientStats> clients();
 
+  /** Whether the channel has consumers, and each of them has a header filter. */
+  boolean hasOnlyFilteredConsumers();
+
   /** Calls back with a message's delivery history, oldest first; empty if it was not traced. */
   void timeline(long offset, Consumer<List<TimelineEntry>> then);
 

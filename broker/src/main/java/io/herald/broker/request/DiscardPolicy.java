@@ -1,6 +1,8 @@
 package io.herald.broker.request;
 
 import io.herald.broker.request.BrokerException.Reason;
+import java.util.Map;
+import java.util.Optional;
 
 /** What an operation does if it would discard unfinished messages. */
 public enum DiscardPolicy {
@@ -11,32 +13,36 @@ public enum DiscardPolicy {
   /** The operation discards the messages, because the caller has confirmed it. */
   CONFIRMED;
 
+  /** Follows the warning in the message of a rejection. */
+  public static final String UNCONFIRMED = "; nothing was changed. To proceed, add confirm=true";
+
   /**
-   * Checks an operation that would discard this many unfinished messages, before it starts.
+   * Checks an operation before it starts.
    *
-   * @throws BrokerException CONFIRMATION_REQUIRED, with that number in its message
+   * @param warning what the operation would discard, and whether that can be undone; empty if it
+   *     discards nothing
+   * @throws BrokerException CONFIRMATION_REQUIRED, with the warning in its message
    */
-  public void check(long discarded) {
-    if (this == REJECT && discarded > 0) {
-      throw unconfirmed(describe(discarded));
+  public void check(Optional<String> warning) {
+    if (this == REJECT && warning.isPresent()) {
+      throw new BrokerException(Reason.CONFIRMATION_REQUIRED, warning.get() + UNCONFIRMED);
     }
-  }
-
-  /** Like {@link #check}, for an operation that may also discard messages that it cannot count. */
-  public void checkAtLeast(long discarded) {
-    if (this == REJECT) {
-      throw unconfirmed(describe(discarded) + ", and an unknown number of later ones");
-    }
-  }
-
-  private static BrokerException unconfirmed(String warning) {
-    return new BrokerException(
-        Reason.CONFIRMATION_REQUIRED,
-        warning + "; nothing was changed. To proceed, add confirm=true");
   }
 
   public static String describe(long discarded) {
-    return "this would discard %d unfinished message%s"
-        .formatted(discarded, discarded == 1 ? "" : "s");
+    return "this would discard " + unfinished(discarded);
+  }
+
+  public static String unfinished(long count) {
+    return count + " unfinished message" + (count == 1 ? "" : "s");
+  }
+
+  /** Joins the texts of independent nodes, given by node name; empty if there are none. */
+  public static Optional<String> ofNodes(Map<String, String> texts) {
+    return texts.size() < 2
+        ? texts.values().stream().findAny()
+        : texts.entrySet().stream()
+            .map(each -> "on " + each.getKey() + ", " + each.getValue())
+            .reduce((some, more) -> some + "; " + more);
   }
 }

@@ -3,6 +3,7 @@ package io.herald.broker.request;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.protocol.name.ChannelName;
+import java.util.List;
 
 /** The part of a seek that happens in the channel; returns {@link SeekResult}. */
 public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy policy)
@@ -18,7 +19,12 @@ public record MoveChannel(ChannelName channel, Destination to, DiscardPolicy pol
   }
 
   /** Where a channel continues in one partition. */
-  public record Destination(int partition, long offset, Direction direction) {}
+  public record Destination(int partition, long offset, Direction direction) {
+    /** The destination in a partition, which must be among them. */
+    public static Destination in(List<Destination> all, int partition) {
+      return all.stream().filter(each -> each.partition == partition).findFirst().orElseThrow();
+    }
+  }
 
   /**
    * Raises the target offset to at least {@code first}, for a seek to the start of the log only.

@@ -32,4 +32,9 @@ public record SeekResult(long was, long offset, long end, long replayed, long sk
         effect.skipped() - notForIt.within(read, offset).offsetCount(),
         effect.dropped());
   }
+
+  /** This result without replayed messages that will not be delivered. */
+  public SeekResult withoutUndelivered(long count) {
+    return new SeekResult(was, offset, end, Math.max(0, replayed - count), skipped, dropped);
+  }
 }

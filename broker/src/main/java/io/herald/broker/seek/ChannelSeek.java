@@ -8,19 +8,24 @@ import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.seek.FindPosition.Position;
+import io.herald.broker.seek.PreviewReplay.Undelivered;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Seeks channels to a position among their topic's retained messages, and creates channels that
@@ -35,13 +40,23 @@ public final class ChannelSeek {
   }
 
   /**
-   * Seeks a channel; returns a {@link SeekResult} for each partition. A rewind never marks a
-   * message as finished.
+   * The effect of a seek or a creation.
+   *
+   * @param partitions a {@link SeekResult} or, for a creation, a {@link Position} for each
+   *     partition
+   * @param warnings why the channel will not deliver all messages from its new position on
+   * @param undo whether and how skipped messages can be replayed; empty if there are none, or if
+   *     the caller has confirmed the operation in advance
+   */
+  public record Effect(PartitionResults partitions, List<String> warnings, Optional<String> undo) {}
+
+  /**
+   * Seeks a channel. A rewind never marks a message as finished.
    *
    * @param partition the only partition to seek in, or {@link PartitionRequest#ALL}. Passing 0 also
    *     seeks the overflow partition, unless the target is an offset
    */
-  public CompletionStage<PartitionResults> seek(
+  public CompletionStage<Effect> seek(
       TopicName topic,
       ChannelName channel,
       SeekTarget target,
@@ -50,20 +65,66 @@ public final class ChannelSeek {
     return find(topic, target, partition)
         .thenCompose(
             found -> {
-              Function<DiscardPolicy, CompletionStage<PartitionResults>> move =
-                  how ->
-                      broker.ask(
-                          topic, new SeekChannel(channel, partition, found.destinations(), how));
-              if (policy != DiscardPolicy.REJECT) {
-                return move.apply(policy);
-              }
-              return move.apply(DiscardPolicy.DRY_RUN)
-                  .thenCompose(
-                      preview -> {
-                        policy.check(skipped(preview));
-                        return move.apply(policy);
-                      });
+              var request = new SeekChannel(channel, partition, found.destinations(), policy);
+              return broker
+                  .ask(topic, new PreviewReplay(Optional.of(channel), found.destinations()))
+                  .thenCompose(replay -> seek(topic, request, replay.as(Undelivered.class)));
             });
+  }
+
+  private CompletionStage<Effect> seek(
+      TopicName topic, SeekChannel request, Map<Integer, Undelivered> replay) {
+    DiscardPolicy policy = request.policy();
+    Supplier<CompletionStage<Effect>> move =
+        () ->
+            broker.ask(topic, request).thenApply(moved -> effect(moved, replay, Optional.empty()));
+    if (policy == DiscardPolicy.CONFIRMED) {
+      return move.get();
+    }
+    var describe = new DescribeUndo(Optional.of(request.channel()), request.partition());
+    return broker
+        .ask(topic, request.asDryRun())
+        .thenCompose(
+            preview ->
+                check(topic, describe, skipped(preview), policy)
+                    .thenCompose(
+                        undo ->
+                            policy == DiscardPolicy.DRY_RUN
+                                ? CompletableFuture.completedStage(effect(preview, replay, undo))
+                                : move.get()));
+  }
+
+  /** Applies the policy to a skip, and returns whether and how the skip can be undone. */
+  private CompletionStage<Optional<String>> check(
+      TopicName topic, DescribeUndo request, long skipped, DiscardPolicy policy) {
+    if (skipped == 0 || policy == DiscardPolicy.CONFIRMED) {
+      return CompletableFuture.completedStage(Optional.empty());
+    }
+    return request
+        .textOrUnknown(broker, topic, Undo.Action.SKIP)
+        .thenApply(
+            undo -> {
+              policy.check(Optional.of(DiscardPolicy.describe(skipped) + "; " + undo));
+              return Optional.of(undo);
+            });
+  }
+
+  private static Effect effect(
+      PartitionResults moved, Map<Integer, Undelivered> replay, Optional<String> undo) {
+    SortedMap<Integer, PartitionResult> delivered = new TreeMap<>();
+    moved
+        .as(SeekResult.class)
+        .forEach(
+            (index, result) ->
+                delivered.put(
+                    index,
+                    result.withoutUndelivered(
+                        replay.containsKey(index) ? replay.get(index).count() : 0)));
+    return new Effect(new PartitionResults(delivered), warnings(replay), undo);
+  }
+
+  private static List<String> warnings(Map<Integer, Undelivered> replay) {
+    return replay.values().stream().flatMap(each -> each.warnings().stream()).distinct().toList();
   }
 
   /** The number of unfinished messages that a seek with these results discards. */
@@ -78,26 +139,35 @@ public final class ChannelSeek {
   }
 
   /**
-   * Creates a channel that starts at the target; returns the {@link Position} of each partition.
+   * Creates a channel that starts at the target.
    *
    * @param policy whether unconsumed messages before the target may be discarded. A topic retains
    *     such messages until it has its first channel
    */
-  public CompletionStage<PartitionResults> create(
+  public CompletionStage<Effect> create(
       TopicName topic, ChannelName channel, SeekTarget target, DiscardPolicy policy) {
     return find(topic, target, PartitionRequest.ALL)
         .thenCompose(
-            found -> {
-              policy.check(
-                  found.answers().as(Position.class).values().stream()
-                      .mapToLong(Position::skipped)
-                      .sum());
-              return policy == DiscardPolicy.DRY_RUN
-                  ? CompletableFuture.completedStage(found.answers())
-                  : broker
-                      .change(topic, new CreateChannel(channel, found.offsets()))
-                      .thenApply((Done done) -> found.answers());
-            });
+            found ->
+                previewCreation(topic, found, policy)
+                    .thenCompose(
+                        effect ->
+                            policy == DiscardPolicy.DRY_RUN
+                                ? CompletableFuture.completedStage(effect)
+                                : broker
+                                    .change(topic, new CreateChannel(channel, found.offsets()))
+                                    .thenApply((Done done) -> effect)));
+  }
+
+  private CompletionStage<Effect> previewCreation(
+      TopicName topic, Found found, DiscardPolicy policy) {
+    long skipped =
+        found.answers().as(Position.class).values().stream().mapToLong(Position::skipped).sum();
+    return check(topic, new DescribeUndo(Optional.empty(), PartitionRequest.ALL), skipped, policy)
+        .thenCombine(
+            broker.ask(topic, new PreviewReplay(Optional.empty(), found.destinations())),
+            (undo, replay) ->
+                new Effect(found.answers(), warnings(replay.as(Undelivered.class)), undo));
   }
 
   private record Found(List<Destination> destinations, PartitionResults answers) {

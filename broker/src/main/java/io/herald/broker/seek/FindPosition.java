@@ -75,7 +75,7 @@ public record FindPosition(SeekTarget target, int partition)
   private CompletionStage<Optional<Instant>> firstTime(
       PartitionHistory history, long first, long offset, long end) {
     return first < end && (target.kind() != SeekTarget.Kind.TIME || offset > first)
-        ? history.firstNanosIfAvailable().thenApply(FindPosition::time)
+        ? history.nanosIfAvailable(first).thenApply(FindPosition::time)
         : time(history, first, end);
   }
 

@@ -24,6 +24,10 @@ public record SeekChannel(
     return policy != DiscardPolicy.DRY_RUN;
   }
 
+  SeekChannel asDryRun() {
+    return new SeekChannel(channel, partition, destinations, DiscardPolicy.DRY_RUN);
+  }
+
   /** Rejects the seek if the topic has gained a partition since the offsets were looked up. */
   @Override
   public List<TopicEvent> events(TopicState topic) {
@@ -40,9 +44,7 @@ public record SeekChannel(
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
-    int index = access.id().index();
-    Destination to =
-        destinations.stream().filter(each -> each.partition() == index).findFirst().orElseThrow();
+    Destination to = Destination.in(destinations, access.id().index());
     MoveChannel move = new MoveChannel(channel, to, policy);
     if (policy == DiscardPolicy.DRY_RUN) {
       access.ask(move, replyTo);

@@ -198,7 +198,7 @@ public final class YouzanCommands implements Administration {
               // confirmation, so naming a start position counts as consent.
               return new ChannelSeek(broker)
                   .seek(sub.topic(), sub.channel(), target, partition(sub), DiscardPolicy.CONFIRMED)
-                  .thenApply(results -> logged(sub, results));
+                  .thenApply(effect -> logged(sub, effect.partitions()));
             });
   }
 

@@ -9,10 +9,19 @@ import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
 import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.SeekResult;
 import io.herald.broker.request.Settlement;
+import io.herald.broker.seek.DescribeUndo;
+import io.herald.broker.seek.FindPosition;
+import io.herald.broker.seek.FindPosition.Position;
+import io.herald.broker.seek.PreviewReplay;
+import io.herald.broker.seek.PreviewReplay.Undelivered;
 import io.herald.broker.seek.SeekChannel;
+import io.herald.broker.seek.SeekTarget;
+import io.herald.broker.seek.Undo;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Discards;
 import io.herald.cluster.runtime.NodeClock;
@@ -23,8 +32,10 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -194,12 +205,17 @@ class AgingTest {
     restartAfter(AGE);
     awaitStored(3);
 
+    Undo undo = answer(new DescribeUndo(Optional.of(C), 0), Undo.class);
+    assertThat(undo.obstacle()).isEqualTo(Undo.Obstacle.NONE);
     make(mistake);
     restartAfter(AGE.minusHours(1));
     clean();
     if (mistake == Mistake.DELETE_CHANNEL) {
       world.apply(new CreateChannel(C, List.of(new PartitionOffset(0, 0))));
     } else {
+      assertThat(replayedFrom(undo.from().orElseThrow()))
+          .as("skip=true leaves the requeued message unfinished")
+          .isEqualTo(mistake == Mistake.SKIP ? 2 : 3);
       seek(0, Direction.BACKWARD);
     }
     consumer = consumer();
@@ -209,6 +225,20 @@ class AgingTest {
 
     restartAfter(Duration.ofHours(1));
     awaitStored(0);
+  }
+
+  private <A> A answer(PartitionRequest request, Class<A> kind) {
+    return kind.cast(((PartitionReply.Answered) world.ask(request)).answer());
+  }
+
+  /** The number of messages that a rewind reports. */
+  private long replayedFrom(Instant time) {
+    long offset = answer(new FindPosition(SeekTarget.time(time), 0), Position.class).offset();
+    var to = List.of(new Destination(0, offset, Direction.BACKWARD));
+    long undelivered = answer(new PreviewReplay(Optional.of(C), to), Undelivered.class).count();
+    return answer(new SeekChannel(C, 0, to, DiscardPolicy.DRY_RUN), SeekResult.class)
+        .withoutUndelivered(undelivered)
+        .replayed();
   }
 
   private void make(Mistake mistake) {

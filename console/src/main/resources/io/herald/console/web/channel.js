@@ -173,7 +173,7 @@ function replay(page) {
     state.preview = undefined;
     const outcome = await page.run(() => seek(true).catch(rejection => {
       if (!/before the retained range/.test(rejection.message)) throw rejection;
-      state.preview = {to: 'beginning'};
+      state.preview = {to: 'beginning', warnings: []};
       return seek(true);
     }));
     state.preview = outcome && {...state.preview, ...sums(outcome)};

@@ -232,7 +232,14 @@ public final class ResponseBodies {
       long replayed,
       long skipped,
       long dropped,
-      List<Row<SeekResult>> partitions) {
+      List<Row<SeekResult>> partitions,
+      @JsonInclude(NON_EMPTY) List<String> warnings,
+      @JsonInclude(NON_ABSENT) Optional<String> undo) {
+    /** Treats a missing list as empty, because the JSON omits empty lists. */
+    public Moved {
+      warnings = warnings == null ? List.of() : warnings;
+    }
+
     /** Adds the result of another node. */
     public Moved plus(Moved other) {
       return new Moved(
@@ -242,7 +249,9 @@ public final class ResponseBodies {
           replayed + other.replayed,
           skipped + other.skipped,
           dropped + other.dropped,
-          join(partitions, other.partitions));
+          join(partitions, other.partitions),
+          union(warnings, other.warnings),
+          undo.filter(any -> undo.equals(other.undo)));
     }
   }
 
@@ -274,12 +283,29 @@ public final class ResponseBodies {
 
   /** {@code POST /channel/create} with a start position in the retained messages. */
   public record ChannelCreated(
-      TopicName topic, ChannelName channel, List<Row<Position>> partitions) {
+      TopicName topic,
+      ChannelName channel,
+      List<Row<Position>> partitions,
+      @JsonInclude(NON_EMPTY) List<String> warnings,
+      @JsonInclude(NON_ABSENT) Optional<String> undo) {
+    /** Treats a missing list as empty, because the JSON omits empty lists. */
+    public ChannelCreated {
+      warnings = warnings == null ? List.of() : warnings;
+    }
+
     /** Adds the start positions on another node. */
     public ChannelCreated plus(ChannelCreated other) {
-      return new ChannelCreated(topic, channel, join(partitions, other.partitions));
+      return new ChannelCreated(
+          topic,
+          channel,
+          join(partitions, other.partitions),
+          union(warnings, other.warnings),
+          undo.filter(any -> undo.equals(other.undo)));
     }
   }
+
+  /** {@code GET /topic/undo}: whether, for how long and how a discard could be undone. */
+  public record UndoDescription(String undo) {}
 
   /**
    * {@code POST /channel/cancel}.
@@ -460,7 +486,8 @@ public final class ResponseBodies {
       TopicName topic,
       @JsonInclude(NON_ABSENT) Optional<ChannelName> channel,
       List<ConfigValue> settings,
-      @JsonInclude(NON_EMPTY) List<String> warnings) {
+      @JsonInclude(NON_EMPTY) List<String> warnings,
+      @JsonInclude(NON_ABSENT) Optional<String> discards) {
     /** Treats a missing list as empty, because the JSON omits empty lists. */
     public Config {
       warnings = warnings == null ? List.of() : warnings;
@@ -468,7 +495,12 @@ public final class ResponseBodies {
 
     /** Adds the warnings of another node. */
     public Config plus(Config other) {
-      return new Config(topic, channel, settings, union(warnings, other.warnings));
+      return new Config(topic, channel, settings, union(warnings, other.warnings), discards);
+    }
+
+    /** The response to a dry run of a change that would discard this. */
+    public Config with(Optional<String> discarded) {
+      return new Config(topic, channel, settings, warnings, discarded);
     }
   }
 
@@ -493,7 +525,10 @@ public final class ResponseBodies {
    * @param warnings the limits of the declared ordering; absent if there are none
    */
   public record Declared(
-      TopicName topic, List<String> changes, @JsonInclude(NON_EMPTY) List<String> warnings) {
+      TopicName topic,
+      List<String> changes,
+      @JsonInclude(NON_EMPTY) List<String> warnings,
+      @JsonInclude(NON_ABSENT) Optional<String> discards) {
     /** Treats a missing list as empty, because the JSON omits empty lists. */
     public Declared {
       warnings = warnings == null ? List.of() : warnings;
@@ -501,7 +536,8 @@ public final class ResponseBodies {
 
     /** Adds the changes that another node made. */
     public Declared plus(Declared other) {
-      return new Declared(topic, union(changes, other.changes), union(warnings, other.warnings));
+      return new Declared(
+          topic, union(changes, other.changes), union(warnings, other.warnings), discards);
     }
   }
 

@@ -87,11 +87,15 @@ both:
     role: admin
     cluster: true
     summary: Create or update a topic and its channels
-    description: Nothing is deleted, and settings that the body omits keep their values.
-    query: *topic
+    description: No channel is deleted, and settings that the body omits keep their values.
+    query:
+      <<: *topic
+      <<: &confirmed
+        dry_run?: boolean=false Only report what would happen.
+        confirm?: boolean=false Proceed even if this discards unfinished messages.
     body: {application/json: TopicDeclaration At most 64 KiB.}
     returns: AppliedTopic
-    errors: {409: TOPIC_NOT_ORDERED, 413: BODY_TOO_BIG}
+    errors: {409: TOPIC_NOT_ORDERED CONFIRMATION_REQUIRED, 413: BODY_TOO_BIG}
   POST /loglevel/set:
     id: setLogLevel
     tag: Node
@@ -368,9 +372,9 @@ nsqd:
     cluster: true
     summary: Change a topic's settings
     description: At least one setting is required. An empty value resets a setting.
-    query: {<<: *topic, TOPIC_SETTINGS: string}
+    query: {<<: [*topic, *confirmed], TOPIC_SETTINGS: string}
     returns: Settings
-    errors: *noTopic
+    errors: {404: TOPIC_NOT_FOUND, 409: CONFIRMATION_REQUIRED}
   POST /topic/pause: &onTopic
     id: pauseTopic
     tag: Topics
@@ -383,6 +387,18 @@ nsqd:
     errors: *noTopic
   POST /topic/unpause: {<<: *onTopic, id: unpauseTopic, summary: Resume a paused topic}
   POST /topic/empty: {<<: *onTopic, id: emptyTopic, summary: Discard the messages that wait in a topic}
+  GET /topic/undo:
+    id: describeUndo
+    tag: Topics
+    role: read
+    cluster: true
+    summary: Tell whether emptying a topic or channel, or deleting a channel, could be undone
+    query:
+      <<: *topic
+      channel?: ChannelName Without it, the whole topic.
+      action: enum(empty,delete) Deleting a topic can never be undone, so `delete` needs a channel.
+    returns: Undo
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND}
   POST /topic/skip-lost:
     id: skipLost
     tag: Topics
@@ -391,9 +407,7 @@ nsqd:
     summary: Skip the messages that are permanently lost
     description: All channels skip the messages whose only copy is missing from the store, or is a missing or corrupt object in the archive. It fails with 503 while the store or the archive cannot be read.
     query:
-      <<: *topic
-      dry_run?: boolean=false Only report what would happen.
-      confirm?: boolean=false Proceed even if this discards unfinished messages.
+      <<: [*topic, *confirmed]
       archive_lost?: boolean=false Proceed even if the objects were uploaded to a different archive, because that one is permanently lost.
     returns: LostMessages
     errors: {404: TOPIC_NOT_FOUND, 409: CONFIRMATION_REQUIRED DIFFERENT_ARCHIVE}
@@ -435,9 +449,9 @@ nsqd:
     cluster: true
     summary: Change a channel's settings
     description: At least one setting is required. An empty value resets a setting.
-    query: {<<: *channel, CHANNEL_SETTINGS: string}
+    query: {<<: [*channel, *confirmed], CHANNEL_SETTINGS: string}
     returns: Settings
-    errors: *noChannel
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: CONFIRMATION_REQUIRED}
   POST /channel/pause: &onChannel
     <<: *onTopic
     id: pauseChannel
@@ -1159,6 +1173,7 @@ schemas:
       topic: TopicName
       changes: string[] Empty if the topic already matched.
       warnings?: string[] The limits of the declared ordering, as sentences.
+      discards?: &discards string In a dry run, what the change would discard at once, and whether that can be undone.
   ExpandedTopic:
     fields:
       partitions: integer The total number of partitions.
@@ -1170,6 +1185,7 @@ schemas:
       channel?: ChannelName
       settings: Setting[]
       warnings?: string[] After a change to a channel's ordering, its limits, as sentences.
+      discards?: *discards
   Setting:
     fields:
       name: string
@@ -1241,6 +1257,12 @@ schemas:
     extends: [OfChannel]
     fields:
       partitions: StartPosition[]
+      <<: &replayNotes
+        warnings?: string[] Why the channel will not deliver all messages from its position on.
+        undo?: string In a dry run that skips messages, whether and how that can be undone.
+  Undo:
+    fields:
+      undo: string Whether, for how long and how the discarded messages could be replayed.
   StartPosition:
     extends: [OfPartition]
     fields:
@@ -1255,10 +1277,11 @@ schemas:
     fields:
       dry_run: boolean
       <<: &moved
-        replayed: int64 Finished messages that will be redelivered.
+        replayed: int64 Finished messages that will be redelivered. Those that expire instead do not count.
         skipped: int64 Unfinished messages that will not be delivered.
         dropped: int64 Messages in flight, whose FIN will be ignored.
       partitions: PartitionSeekResult[]
+      <<: *replayNotes
   PartitionSeekResult:
     extends: [OfPartition]
     fields:

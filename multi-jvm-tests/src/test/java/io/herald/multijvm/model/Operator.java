@@ -56,6 +56,9 @@ final class Operator {
     for (Map.Entry<String, String> each : parameters.entrySet()) {
       query += "&" + each.getKey() + "=" + each.getValue();
     }
+    if (step.verb().matches(".*/(config|apply)")) {
+      query += "&confirm=true"; // the model knows which messages a setting may discard
+    }
     Reply reply = run.post(run.node(step), step.verb() + query, body);
     boolean hasStages = step.verb().matches("/topic/apply|/channel/redrive");
     run.end(

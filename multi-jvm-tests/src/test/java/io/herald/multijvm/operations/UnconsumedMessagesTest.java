@@ -69,8 +69,8 @@ class UnconsumedMessagesTest {
     "/topic/empty, '', recently_discarded, removed",
     "/topic/delete, '', recently_discarded, removed",
     "/channel/seek, &to=end&confirm=true, recently_discarded, removed",
-    "/channel/config, &skip=true, recently_discarded, skipped",
-    "/topic/config, &ttl=1s, recently_discarded, expired",
+    "/channel/config, &skip=true&confirm=true, recently_discarded, skipped",
+    "/topic/config, &ttl=1s&confirm=true, recently_discarded, expired",
     "/channel/pause, '', stuck, paused"
   })
   void theBacklogOfAChannel(String path, String query, String metric, String reason)
@@ -86,7 +86,7 @@ class UnconsumedMessagesTest {
   @CsvSource({
     "/topic/empty, '', removed",
     "/topic/delete, '', removed",
-    "/topic/config, &ttl=1s, expired"
+    "/topic/config, &ttl=1s&confirm=true, expired"
   })
   void theBacklogOfATopicWithoutChannels(String path, String query, String reason)
       throws Exception {

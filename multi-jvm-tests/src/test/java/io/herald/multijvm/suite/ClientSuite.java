@@ -47,6 +47,10 @@ abstract class ClientSuite {
   class TopicLimits extends TopicLimitsScenario {}
 
   @Nested
+  @HeraldOnly("asks for no confirmations")
+  class Confirmations extends ConfirmationScenario {}
+
+  @Nested
   @HeraldOnly("has no publish limits")
   class PublishLimits extends PublishLimitsScenario {}
 

@@ -168,7 +168,7 @@ abstract class OverflowScenario extends ClientScenario {
             response -> response.status() == 503);
     assertThat(rejected.text()).contains("partition 1024 has", "overflow-limit-bytes");
     pub("&once=a", "normal");
-    configure("overflow-when-full=drop-oldest");
+    configure("overflow-when-full=drop-oldest&confirm=true");
     for (int n = 0; n < 10; n++) {
       pub(LOW, body);
     }
