@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, count, duration, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, call, change, contentFilter, recoveryNote, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
+import {NSQD_ONLY, ask, call, change, contentFilter, asSentence, undoNote, undoText, warningsOf, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
 import {deadLetterCount, deadLetters} from './dead.js';
 import {keys, orderNotice, orderStats} from './keys.js';
 import {STATES} from './message.js';
@@ -36,7 +36,7 @@ export function draw(page, data) {
       ${page.me.may_change ? html`<div class="actions">
         ${pause.buttons}
         <button class="do danger" @click=${() => empty(page, channel, data)}>Empty</button>
-        <button class="do danger" @click=${() => remove(page, channel)}>Delete</button></div>` : nothing}
+        <button class="do danger" @click=${() => remove(page, channel, data)}>Delete</button></div>` : nothing}
     </div>
     ${diagnosis(data.diagnosis)}
     <dl class="stats">
@@ -176,14 +176,14 @@ function replay(page) {
       state.preview = {to: 'beginning', warnings: []};
       return seek(true);
     }));
-    state.preview = outcome && {...state.preview, ...sums(outcome)};
+    state.preview = outcome && {...state.preview, ...sums(outcome), undo: undoText(outcome.answers), warnings: warningsOf(outcome)};
     page.update();
   };
   const go = async () => {
-    const {skipped} = state.preview;
+    const {skipped, undo} = state.preview;
     const sure = !skipped || await ask({
       title: `Skip ${plural(skipped, 'message')}`,
-      text: `${channel} will not deliver them, although no consumer has finished them. To recover them, replay from an earlier time.`,
+      text: `${channel} will not deliver them, although no consumer has finished them. ${undo}`,
       action: `Skip ${plural(skipped, 'message')}`
     });
     if (!sure) return;
@@ -201,7 +201,7 @@ function replay(page) {
       <button class="do main">Preview</button>
       <span class="soft">Or click the graph.</span>
     </form>
-    ${state.preview ? html`<div class="bar"><span>${sentence(state.preview, at())}</span>
+    ${state.preview ? html`<div class="bar"><span>${[sentence(state.preview, at()), ...state.preview.warnings.map(asSentence)].join(' ')}</span>
       ${state.preview.replayed + state.preview.skipped ? html`<button class="do danger" @click=${go}>${state.preview.skipped ? 'Skip them' : 'Replay'}</button>` : nothing}</div>` : nothing}`;
 }
 
@@ -216,9 +216,10 @@ function sums(outcome) {
 
 const REVIVED = 'That includes any that were canceled, deferred or redriven.';
 
-function sentence({replayed, skipped, to}, from) {
+function sentence({replayed, skipped, to, warnings}, from) {
   const time = to ? 'the oldest stored message' : from.toLocaleTimeString([], {hour12: false});
   if (skipped) return `This skips ${plural(skipped, 'unfinished message')} published before ${time}${replayed ? ` and redelivers ${count(replayed)}` : ''}.${replayed ? ` ${REVIVED}` : ''}`;
+  if (!replayed && warnings.length) return `No message since ${time} would be redelivered.`;
   return replayed
     ? `This redelivers ${plural(replayed, 'message')}, starting from ${time}. ${REVIVED}`
     : `Nothing has been finished since ${time}, so there is nothing to replay.`;
@@ -227,17 +228,17 @@ function sentence({replayed, skipped, to}, from) {
 async function empty(page, channel, data) {
   const sure = await ask({
     title: `Empty channel ${channel.channel}`,
-    text: `This drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from this channel. ${recoveryNote(data)}`,
+    text: `This drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from this channel. ${await undoNote(data, {topic: channel.topic, channel: channel.channel}, 'empty')}`,
     action: 'Empty',
     dangerous: channel.channel
   });
   if (sure) page.run(() => change('channel/empty', {topic: channel.topic, channel: channel.channel}));
 }
 
-async function remove(page, channel) {
+async function remove(page, channel, data) {
   const sure = await ask({
     title: `Delete channel ${channel.channel}`,
-    text: `This disconnects ${plural(channel.consumers, 'consumer')} and drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from the channel. The topic retains its messages.`,
+    text: `This disconnects ${plural(channel.consumers, 'consumer')} and drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from the channel. ${await undoNote(data, {topic: channel.topic, channel: channel.channel}, 'delete')}`,
     action: 'Delete',
     dangerous: channel.channel
   });

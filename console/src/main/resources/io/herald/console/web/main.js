@@ -2,7 +2,7 @@
 
 import {html, nothing, render} from './lib/lit-html/lit-html.js';
 import {moment} from './format.js';
-import {call, cluster, missed, named, nameIn, names, nodeName, path, problems, query} from './parts.js';
+import {call, cluster, missed, named, nameIn, names, nodeName, path, problems, query, warningsOf} from './parts.js';
 import * as overview from './overview.js';
 import * as topics from './topics.js';
 import * as topic from './topic.js';
@@ -159,9 +159,8 @@ async function run(action, {done, next, gone = false} = {}) {
     const undone = missed(outcome?.problems);
     if (next === undefined) listen();
     else navigate(next, gone);
-    const warnings = new Set(Object.values(outcome?.answers ?? {}).flatMap(answer => answer?.warnings ?? []));
     const result = undone ? `Failed on some nodes: ${undone}` : typeof done === 'function' ? done(outcome) : done;
-    notify([result, ...[...warnings].map(warning => `Warning: ${warning}`)].filter(Boolean).join(' '), Boolean(undone));
+    notify([result, ...warningsOf(outcome).map(warning => `Warning: ${warning}`)].filter(Boolean).join(' '), Boolean(undone));
     return outcome;
   } catch (failure) {
     notify(failure.message, !failure.isCanceled);

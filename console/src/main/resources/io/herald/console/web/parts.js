@@ -113,7 +113,7 @@ export async function call(target, options = {}) {
     json = {message: /^\s*</.test(text) ? '' : text}; // a proxy may respond with an HTML page
   }
   if (!answer.ok) {
-    throw Object.assign(new Error(json.message || `status ${answer.status}`), {status: answer.status});
+    throw Object.assign(new Error(json.message || `status ${answer.status}`), {status: answer.status, code: json.code});
   }
   return json;
 }
@@ -174,10 +174,22 @@ const CONFIRMATIONS = {
 /** Applies a change on all affected nodes through the given endpoint, after confirmation if it needs one. */
 export async function change(endpoint, parameters, options) {
   const confirmation = CONFIRMATIONS[endpoint]?.(parameters);
-  if (confirmation && !await ask(confirmation)) {
-    throw Object.assign(new Error('No changes were made.'), {isCanceled: true});
-  }
-  return call(`do/${endpoint}?${query(parameters)}`, {method: 'POST', ...options});
+  if (confirmation) await confirmed(confirmation);
+  const send = more => call(`do/${endpoint}?${query({...parameters, ...more})}`, {method: 'POST', ...options});
+  return send().catch(async rejection => {
+    if (rejection.code !== 'CONFIRMATION_REQUIRED') throw rejection;
+    await confirmed({
+      title: 'Discard unfinished messages',
+      text: asSentence(rejection.message.replace(/; nothing was changed.*/, '')),
+      action: 'Discard',
+      dangerous: parameters.channel ?? parameters.topic
+    });
+    return send({confirm: true});
+  });
+}
+
+async function confirmed(dialog) {
+  if (!await ask(dialog)) throw Object.assign(new Error('No changes were made.'), {isCanceled: true});
 }
 
 /** Graphs show at least this many intervals, so that their time axis has labels. */
@@ -284,10 +296,28 @@ function draw(element, data, lines, format, onPick) {
 /** Whether a topic or channel exists only on nsqds. */
 export const isNsqdOnly = answer => Object.keys(answer.parts).every(node => answer.nsqds.includes(node));
 
-/** Explains whether dropped messages can be recovered. */
-export const recoveryNote = answer => isNsqdOnly(answer) ? 'nsqd cannot recover them.'
-  : (answer.channel ?? answer.topic).topic.endsWith('#ephemeral') ? 'They cannot be recovered, because ephemeral topics do not retain messages.'
-  : `You can replay them as long as they are retained${answer.nsqds.length ? `, except on ${answer.nsqds.join(', ')}` : ''}.`;
+/** The distinct warnings in the result of a change. */
+export const warningsOf = outcome => [...new Set(Object.values(outcome?.answers ?? {}).flatMap(answer => answer?.warnings ?? []))];
+
+/** Turns a node's lowercase text into a sentence. */
+export const asSentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+const UNDO_UNKNOWN = 'Whether this can be undone is unknown.';
+
+/** Joins what the nodes say about undoing a discard. */
+export function undoText(byNode) {
+  const texts = Object.entries(byNode).filter(([, answer]) => answer.undo);
+  return texts.map(([node, {undo}]) => asSentence(texts.length > 1 ? `on ${nodeName(node)}, ${undo}` : undo)).join(' ') || UNDO_UNKNOWN;
+}
+
+/** Explains whether, for how long and how an action, 'empty' or 'delete', can be undone. */
+export async function undoNote(answer, names, action) {
+  if (isNsqdOnly(answer)) return 'This cannot be undone, because nsqd retains no messages.';
+  const {nodes = {}, problems} = await call(`view/undo?${query({...names, action})}`).catch(() => ({}));
+  return [undoText(nodes),
+    unanswered({problems: problems ?? []}) ? 'For the nodes that did not respond, this is unknown.' : '',
+    answer.nsqds.length ? `It cannot be undone on ${answer.nsqds.join(', ')}.` : ''].filter(Boolean).join(' ');
+}
 
 /** Shown in place of features that nsqd lacks. */
 export const NSQD_ONLY = html`<p class="soft">This topic exists only on nsqd, which provides neither message browsing nor graphs.</p>`;

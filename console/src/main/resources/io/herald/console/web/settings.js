@@ -1,11 +1,11 @@
 // The settings of a topic or a channel.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {bytes, plural} from './format.js';
+import {bytes} from './format.js';
 import {ask, call, change, nodeName, query} from './parts.js';
 
-/** Settings that can delete messages immediately. */
-const DESTRUCTIVE = new Set(['retention-age', 'retention-bytes', 'limit-bytes', 'when-full', 'ttl']);
+/** Settings that can delete finished messages immediately. The nodes ask before they discard unfinished ones. */
+const RETENTION = new Set(['retention-age', 'retention-bytes']);
 
 /** A table of settings that can be changed in place. */
 export function settings(page, names) {
@@ -27,11 +27,14 @@ export function settings(page, names) {
   const save = async (setting, input) => {
     const endpoint = names.channel ? 'channel/config' : 'topic/config';
     const value = input.value || '-';
-    if (DESTRUCTIVE.has(setting.name) && !await sure(page.answer.topic, setting, input.value)) {
+    if (RETENTION.has(setting.name) && !await sure(page.answer.topic, setting, input.value)) {
       input.value = setting.value ?? '';
       return;
     }
-    const isSaved = await page.run(() => change(endpoint, {...names, [setting.name]: value}), {done: `${setting.name} was saved.`});
+    const isSaved = await page.run(() => change(endpoint, {...names, [setting.name]: value}).catch(failure => {
+      if (failure.isCanceled) input.value = setting.value ?? '';
+      throw failure;
+    }), {done: `${setting.name} was saved.`});
     if (isSaved) load();
     else input.focus(); // let the user correct the value
   };
@@ -60,6 +63,6 @@ function effectiveValues(byNode, level) {
 /** Asks for confirmation before messages are permanently deleted. */
 const sure = (topic, setting, value) => ask({
   title: `${value ? `Set ${setting.name} to ${value}` : `Unset ${setting.name}`} for ${topic.topic}`,
-  text: `${setting.description} Messages beyond a new limit are deleted immediately and cannot be recovered. The topic has ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} and ${bytes(topic.stored_bytes)} stored.`,
+  text: `${setting.description} Finished messages beyond a new limit are deleted immediately and cannot be recovered. The topic has ${bytes(topic.stored_bytes)} stored.`,
   action: 'Save'
 });

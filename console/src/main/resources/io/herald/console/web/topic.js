@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, bytes, count, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, call, change, recoveryNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
+import {NSQD_ONLY, ask, call, change, undoNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
@@ -278,7 +278,7 @@ async function createChannel(page, topic, isOrdered) {
 async function empty(page, topic, data) {
   const sure = await ask({
     title: `Empty topic ${topic.topic}`,
-    text: `This drops ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}. ${recoveryNote(data)}`,
+    text: `This drops ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}. ${await undoNote(data, {topic: topic.topic}, 'empty')}`,
     action: 'Empty',
     dangerous: topic.topic
   });
@@ -288,7 +288,7 @@ async function empty(page, topic, data) {
 async function remove(page, topic) {
   const sure = await ask({
     title: `Delete topic ${topic.topic}`,
-    text: `This permanently deletes all its messages (${bytes(topic.stored_bytes)}, ${count(topic.waiting + topic.in_flight + topic.deferred)} unfinished) and its ${plural(topic.channels.length, 'channel')}.`,
+    text: `This permanently deletes all its messages (${bytes(topic.stored_bytes)}, ${count(topic.waiting + topic.in_flight + topic.deferred)} unfinished) and its ${plural(topic.channels.length, 'channel')}. This cannot be undone.`,
     action: 'Delete',
     dangerous: topic.topic
   });

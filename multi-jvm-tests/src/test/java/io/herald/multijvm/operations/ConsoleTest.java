@@ -236,6 +236,7 @@ class ConsoleTest {
     button(page, "Skip them").click();
     Locator confirmation = page.getByRole(AriaRole.DIALOG);
     assertThat(confirmation).containsText("Skip 5 messages");
+    assertThat(confirmation).containsText("This can be undone for 72h by seeking the channel back");
     assertThat(waiting(topic)).as("nothing has happened yet").isEqualTo(5);
     confirmation.locator("button.go").click();
     Await.until("none waits", SOON, () -> waiting(topic), count -> count == 0);
@@ -653,14 +654,27 @@ class ConsoleTest {
   @Test
   void irreversibleActionsRequireConfirmation() throws Exception {
     String topic = finished(1);
+    BROKER.http().post("/pub?topic=" + topic, "unfinished");
 
     Page page = open("topics/" + topic + "?tab=settings");
-    page.getByLabel("ttl").fill("1s");
+    page.getByLabel("ttl").fill("1ms");
     page.keyboard().press("Enter");
     Locator confirmation = page.getByRole(AriaRole.DIALOG);
-    assertThat(confirmation).containsText("Set ttl to 1s for " + topic);
+    assertThat(confirmation).containsText("This would discard 1 unfinished message because of ttl");
     button(page, "Cancel").click();
     assertThat(page.getByLabel("ttl")).hasValue("");
+    button(page, "Empty").click();
+    assertThat(confirmation).containsText("This can be undone for 72h by seeking each channel");
+    button(page, "Cancel").click();
+    page.getByLabel("ttl").fill("1ms");
+    page.keyboard().press("Enter");
+    confirmation.locator("input").fill(topic);
+    confirmation.locator("button.go").click();
+    assertThat(page.getByText("ttl was saved.")).isVisible();
+
+    Page channel = open("topics/" + topic + "/ch");
+    button(channel, "Delete").click();
+    assertThat(channel.getByRole(AriaRole.DIALOG)).containsText("configuring the channel again");
 
     HttpProbe console = new HttpProbe(BROKER.process().console());
     Page node = open("nodes/" + console.get("/view/me").json().path("node").asText());
