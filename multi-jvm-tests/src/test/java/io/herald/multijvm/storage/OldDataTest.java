@@ -61,7 +61,10 @@ class OldDataTest {
 
   private static final String OLD_KEYSPACE = "old_keyspace";
 
-  /** These take a loss of data or hundreds of flushes to write, or are newer than the archives. */
+  /**
+   * These take a loss of data or hundreds of flushes to write, are erased right away, or are newer
+   * than the archives.
+   */
   private static final Set<String> ONLY_IN_GOLDEN_FILES =
       Set.of(
           "CursorRewound",
@@ -69,6 +72,7 @@ class OldDataTest {
           "PartitionRestored",
           "SegmentUnarchived",
           "Timeline",
+          "TopicDeleted",
           "TopicRecovered",
           "ChannelsConfirmed");
 

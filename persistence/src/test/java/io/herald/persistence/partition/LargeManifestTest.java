@@ -20,7 +20,7 @@ class LargeManifestTest {
   private static final int ENTRIES = 256;
   private static final long ENTRY_MESSAGES = 1450;
   private static final long ENTRY_EVENTS = 200;
-  private static final long FIRST_OFFSET = 1L << 50;
+  private static final long FIRST_OFFSET = 1L << 47; // offsets have 48 bits
 
   private static ManifestState manifest;
 
