@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "a9dc9ee7fd2c520aedba90c82c7f3b5b3f010bdb";
+  private static final String COMMIT = "444ded1b158adaf67e5791b3d6fd55f027224268";
 
   private static final List<String> MODULES =
       List.of(
