@@ -10,6 +10,7 @@ import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.Receipt;
+import io.herald.multijvm.faults.history.Settings;
 import io.herald.multijvm.model.Run.Reply;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
@@ -225,10 +226,9 @@ final class Consumer {
 
   private void answer(String answer, Receipt receipt) throws IOException, InterruptedException {
     String id = receipt.messageId();
-    int delay =
+    long delay =
         Math.max(
-            step.number("delay", 0),
-            receipt.count > IMMEDIATE_RETRIES_MAX ? RETRY_DELAY_MILLIS : 0);
+            step.millis("delay"), receipt.count > IMMEDIATE_RETRIES_MAX ? RETRY_DELAY_MILLIS : 0);
     switch (answer) {
       case "", "FIN" -> {
         finished.add(receipt.id);
@@ -236,7 +236,10 @@ final class Consumer {
         connection.fin(id);
       }
       case "REQ" -> {
-        run.history.requeued(receipt, delay);
+        String limit =
+            run.history.nodeSettings.constantSince("max-req-timeout", subscription.begin);
+        long accepted = limit.isEmpty() ? delay : Math.min(delay, Settings.millis(limit));
+        run.history.requeued(receipt, accepted);
         connection.req(id, Duration.ofMillis(delay));
       }
       case "dead", "reason" -> {

@@ -95,6 +95,11 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
     Await.pass(span);
   }
 
+  /** Lets a long time pass, which only a simulation can do quickly. */
+  void leap(Duration span) {
+    Await.pass(span);
+  }
+
   /** Called before each script. */
   void begin(Run run) {}
 

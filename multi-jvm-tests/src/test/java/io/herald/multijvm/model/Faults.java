@@ -51,7 +51,10 @@ final class Faults {
           "hide-segment",
           "isolate",
           "bad-links",
-          "transfer");
+          "transfer",
+          "old-counters",
+          "age",
+          "downtime");
 
   /**
    * Retries must not fill the bucket. A few are possible until each node's next probe finds the
@@ -115,6 +118,13 @@ final class Faults {
       case "archive" -> failArchive(step.text("faults"));
       case "damage-object" -> damage(step);
       case "replace-archive" -> replaceArchive();
+      case "age" -> age(step);
+      case "old-counters", "downtime" -> {
+        stop(deployment.nodes, step.verb().equals("old-counters") || step.is("crash"));
+        expireChannels();
+        deployment.inject(step);
+        startNodes();
+      }
       case "power-cut" -> {
         outages.add(run.history.trouble("power cut"));
         deployment.inject(step);
@@ -122,6 +132,31 @@ final class Faults {
       }
       default -> deployment.inject(step);
     }
+  }
+
+  /** Lets the nodes run without clients {@code for} hours, and records what they still store. */
+  private void age(Step step) throws Exception {
+    run.closeConsumers(null);
+    startNodes();
+    expireChannels();
+    deployment.inject(step);
+  }
+
+  /** Lets time leap to the end of the last delay, unless that is near. */
+  void awaitDelays() {
+    Duration rest = Duration.ofMillis(run.history.lastDueAt() - run.history.now());
+    if (rest.compareTo(Run.STALL_LIMIT.dividedBy(2)) > 0) {
+      expireChannels();
+      deployment.leap(rest);
+    }
+  }
+
+  /** Hours are about to pass, after which any channel with {@code expire-unused} may be gone. */
+  private void expireChannels() {
+    run.topics.stream()
+        .flatMap(topic -> topic.channels.stream())
+        .filter(each -> !each.settings.isUnsetSince("expire-unused", run.history.now()))
+        .forEach(each -> each.delete(run.history.begin(), false));
   }
 
   private void stop(List<? extends Deployment.Node> nodes, boolean isKill) {

@@ -21,6 +21,8 @@ import java.util.stream.Stream;
  * <p>A feature is a list of templates. {@code {x|y}} stands for one of its alternatives, {@code T}
  * for a topic and {@code T/C} for a channel; {@code ;} separates consecutive steps, and {@code *}
  * stands for any of the script's templates.
+ *
+ * <p>In the simulation, the seeds 100 to 199, 300 to 399 and so on span months.
  */
 final class Generator {
   private static final int LINES = 30;
@@ -29,7 +31,8 @@ final class Generator {
   /** Steps whose model assumes that nothing else runs. */
   private static final Pattern ALONE =
       Pattern.compile(
-          "settle|probe|restore|small-disk|archive|-object|-segment|republish|wait|CLS|late=| & ");
+          "settle|probe|restore|small-disk|archive|-object|-segment|republish|wait|CLS|late=| & "
+              + "|age for|downtime|old-counters");
 
   private static final Pattern NODE_FAULT =
       Pattern.compile(
@@ -96,6 +99,26 @@ final class Generator {
                   "{",
                   "};/topic/create T;/channel/create T/C;/channel/config T/C skip=;/mpub T count=3;{SUB T/C|};wait millis=1500;"
                       + OBSERVATION));
+
+  private static final String AGE = "age for={3h|14h|30h|60h|80h|170h}";
+
+  /** The flags that could change the fate of a stored message. An empty value is the default. */
+  private static final String FLAG =
+      "{max-defer-timeout={10s|24h|2400h|}|max-req-timeout={10s|24h|2400h|}|retention-age={24h|120h|}"
+          + "|local-retention-age={0s|240h|}|segment-bytes={1MiB|4MiB|64MiB}|max-msg-size={240|240|}"
+          + "|max-body-size={1KiB|}|max-header-size={128|}|msg-timeout={1s|20s} max-msg-timeout={20s|}"
+          + "|max-deferred-per-channel={2|}}";
+
+  private static final String DOWNTIME =
+      "downtime for={0h|0h|2h|30h|100h|1000h} {crash=true||} " + FLAG + " " + FLAG;
+
+  private static final String AFTER_DELAY =
+      "{downtime max-defer-timeout={10s|24h} max-req-timeout={10s|24h}|"
+          + DOWNTIME
+          + "|};{"
+          + AGE
+          + "|};"
+          + SUB;
 
   /**
    * Steps that belong together.
@@ -326,12 +349,65 @@ final class Generator {
               "{/topic/config a archive=false|/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
               List.of(FILL + ";{SUB T/C others=dead|||}")));
 
+  /** What the scripts that span months add. */
+  private static final List<Feature> LONG_FEATURES =
+      List.of(
+          feature(
+              "months",
+              100,
+              "{/topic/config a retention-age={24h|24h|48h|120h}|downtime retention-age=24h|}",
+              AGE,
+              "{MPUB T count={2|9}|" + FLOOD + "};" + SUB + ";" + AGE,
+              DOWNTIME + ";{" + SUB + "|" + AGE + "|}",
+              "/topic/config T retention-age={24h|48h|120h|}"),
+          feature(
+              "slow-topics",
+              50,
+              "",
+              "/topic/config b retention-age=24h;"
+                  + "PUB b;SUB b/c;age for={14h|20h};{restart|crash|*||||};".repeat(5),
+              "age for={14h|20h};{restart|crash all=true|downtime for=2h};".repeat(3)),
+          feature(
+              "long-delays",
+              50,
+              "{downtime max-defer-timeout=2400h max-req-timeout=2400h|}",
+              "{DPUB|/pub|/mpub count=3} T defer={30h|240h|700h|2000h};{"
+                  + FLOOD
+                  + "|PUB T|};{"
+                  + SUB
+                  + "|};"
+                  + AFTER_DELAY,
+              "{MPUB T count={1|3|9} poison=true|"
+                  + FLOOD
+                  + "};"
+                  + SUB
+                  + " {poison|poison|others}=REQ delay={30h|240h|700h};wait millis=600;"
+                  + AFTER_DELAY),
+          feature(
+              "long-ttl",
+              50,
+              "/topic/config {a|b} ttl={14h|30h|100h}",
+              "{PUB|MPUB count=5|DPUB defer=30h} {a|b};{restart|" + DOWNTIME + "|};" + AGE,
+              "/topic/config T ttl={14h|30h|100h|}"),
+          feature(
+              "mistakes",
+              50,
+              "",
+              "/channel/create T/C;{MPUB T count=9|"
+                  + FLOOD
+                  + "};age for={30h|80h|170h};"
+                  + "{/channel/empty T/C|/topic/empty T|/channel/delete T/C|/channel/seek T/C to=end confirm=true};"
+                  + "{restart|crash|*||};age for={2h|14h|20h|60h};"
+                  + "{/channel/create T/C;/channel/seek T/C to=beginning;settle|}"));
+
   private final Random random;
   private final Store store;
+  private final boolean spansMonths;
   private final List<String> templates = new ArrayList<>();
   private final Set<String> chosen = new HashSet<>();
 
   private Generator(long seed, Store store) {
+    this.spansMonths = store.isSimulated() && seed / 100 % 2 == 1;
     this.random = new Random(new SplittableRandom(seed).nextLong());
     this.store = store;
   }
@@ -356,22 +432,19 @@ final class Generator {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
     // Half of the simulated scripts have twice the features, for rarer combinations.
     int density = store.isSimulated() ? 1 + random.nextInt(2) : 1;
-    for (Feature feature : FEATURES) {
-      boolean isChosen =
-          (only.isEmpty() || feature.share() == 100)
-              ? random.nextInt(100) < feature.share() * density
-              : only.contains(feature.name());
-      if (isChosen && feature.stores().test(store)) {
-        lines.addAll(expand(feature.setup()));
-        templates.addAll(feature.steps());
-        chosen.add(feature.name());
-      }
+    // A long script has fewer, because many excuse a kept or deleted message; a small disk, all.
+    List<Feature> usual =
+        FEATURES.stream().filter(it -> !spansMonths || !it.name().equals("small-disk")).toList();
+    lines.addAll(choose(usual, spansMonths ? density * density / 4.0 : density, only));
+    if (spansMonths) {
+      lines.addAll(0, expand("{old-counters bits={31|32} messages={1|3|10|30}|}"));
+      lines.addAll(choose(LONG_FEATURES, 1, only));
     }
     boolean beginsWithAll = store.isSimulated() && random.nextInt(3) == 0;
     if (beginsWithAll) {
       lines.addAll(allAtOnce());
     }
-    for (int end = lines.size() + LINES; lines.size() < end; ) {
+    for (int end = lines.size() + (spansMonths ? 2 : 1) * LINES; lines.size() < end; ) {
       List<String> next = expand(pick(templates));
       String previous = lines.isEmpty() ? "wait" : lines.get(lines.size() - 1);
       if (!next.isEmpty() && runsAlong(previous, next.get(0))) {
@@ -387,9 +460,27 @@ final class Generator {
     }
     if (store.isSimulated()) {
       lines.addAll(beginsWithAll ? List.of() : allAtOnce());
+      lines.addAll(spansMonths ? expand("{settle|};age for={80h|170h|260h}") : List.of());
       lines.addAll(expand(ending()));
     }
     return new Script(lines);
+  }
+
+  /** Adds some of these features to the script, and returns their setup. */
+  private List<String> choose(List<Feature> features, double density, Set<String> only) {
+    List<String> setup = new ArrayList<>();
+    for (Feature feature : features) {
+      boolean isChosen =
+          (only.isEmpty() || feature.share() == 100)
+              ? random.nextInt(100) < feature.share() * density || feature.share() == 100
+              : only.contains(feature.name());
+      if (isChosen && feature.stores().test(store)) {
+        setup.addAll(expand(feature.setup()));
+        templates.addAll(feature.steps());
+        chosen.add(feature.name());
+      }
+    }
+    return setup;
   }
 
   /**
@@ -450,7 +541,10 @@ final class Generator {
   }
 
   private String withNode(String step) {
-    int node = step.matches("\\s*(after|wait|settle).*") ? 0 : random.nextInt(store.nodes);
+    int node =
+        step.matches("\\s*(after|wait|settle|age|downtime|old-).*")
+            ? 0
+            : random.nextInt(store.nodes);
     return step.strip().replaceAll(" +", " ") + (node == 0 ? "" : " node=" + node);
   }
 

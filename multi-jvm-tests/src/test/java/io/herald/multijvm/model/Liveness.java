@@ -53,6 +53,7 @@ final class Liveness {
   void settle() throws Exception {
     run.closeConsumers(null);
     faults.end();
+    faults.awaitDelays();
     done.clear();
     if (mayDeadLettersFillDisk()) {
       run.await(

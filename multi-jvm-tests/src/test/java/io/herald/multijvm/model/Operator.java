@@ -47,6 +47,7 @@ final class Operator {
                 : value);
     boolean isValid = isCertainlyValid(step);
     Call call = run.history.begin();
+    retainBacklog(step, call);
     String body =
         step.channel().isEmpty() || step.verb().equals("/topic/apply")
             ? changeTopic(step, call, parameters)
@@ -79,6 +80,19 @@ final class Operator {
           Invariant.I11_REMEMBERED, step.verb() + query + " is valid, but got " + reply.json());
     }
     return reply;
+  }
+
+  /** A discarded backlog can be replayed. Another step could finish its messages just before. */
+  private void retainBacklog(Step step, Call call) {
+    boolean discardsAll =
+        step.verb().matches("/channel/(empty|delete|setoffset)|/topic/empty")
+            || (step.verb().equals("/channel/seek")
+                && step.text("to").equals("end")
+                && !step.is("dry_run"));
+    if (discardsAll && run.isStepAlone) {
+      (step.channel().isEmpty() ? run.topic(step).channels : List.of(run.channel(step)))
+          .forEach(each -> each.retainBacklog(call));
+    }
   }
 
   /** Whether a node has no reason for a 4xx response. A busy or failing one may return 503. */

@@ -33,10 +33,10 @@ import java.util.zip.GZIPOutputStream;
 /**
  * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
  * {@code batches}, {@code count} per batch, {@code size} in bytes, {@code key}, {@code defer} in
- * milliseconds, {@code partition}, and the flags {@code poison} (the first message), {@code once},
- * {@code pipelined} (all batches on one TCP connection), {@code low} priority, {@code gzip} and
- * {@code compressible}. {@code event} is the mode of a CloudEvent, and {@code oversized} adds a
- * line that the node must skip.
+ * milliseconds or hours, {@code partition}, and the flags {@code poison} (the first message),
+ * {@code once}, {@code pipelined} (all batches on one TCP connection), {@code low} priority, {@code
+ * gzip} and {@code compressible}. {@code event} is the mode of a CloudEvent, and {@code oversized}
+ * adds a line that the node must skip.
  */
 final class Publisher {
   static final List<String> VERBS =
@@ -69,6 +69,9 @@ final class Publisher {
           "\"x.y\":{\"k\":\"%s\"}", "\"x\":{\"y.k\":\"%s\"}", "\"x\":{\"y\":{\"k\":\"%s\"}}");
 
   private static final Duration RETRY_LIMIT = Duration.ofSeconds(10);
+
+  /** A little less than the default {@code --dedup-window}. */
+  private static final Duration KEY_KNOWN_FOR = Duration.ofMinutes(9);
 
   private record Batch(Step step, TopicHistory topic, List<Message> messages) {
     Message first() {
@@ -150,10 +153,11 @@ final class Publisher {
   }
 
   private boolean isKeyKnown(Batch batch) {
-    return Stream.concat(
-            batch.topic().reshapes.stream(),
-            run.history.restores.stream().map(History.Restore::call))
-        .noneMatch(each -> each.overlaps(batch.first().publish.begin, Long.MAX_VALUE));
+    return run.history.now() - batch.first().publish.begin < KEY_KNOWN_FOR.toMillis()
+        && Stream.concat(
+                batch.topic().reshapes.stream(),
+                run.history.restores.stream().map(History.Restore::call))
+            .noneMatch(each -> each.overlaps(batch.first().publish.begin, Long.MAX_VALUE));
   }
 
   private Batch compose(Step step, boolean isPoisoned) {
@@ -190,8 +194,8 @@ final class Publisher {
     return step.verb().toLowerCase(Locale.ROOT).matches(".*mpub.*|/v1/logs");
   }
 
-  private static int delay(Step step) {
-    return step.verb().matches("DPUB.*|/.*") ? step.number("defer", 0) : 0;
+  private static long delay(Step step) {
+    return step.verb().matches("DPUB.*|/.*") ? step.millis("defer") : 0;
   }
 
   /** Retries an unknown outcome with the same deduplication key, as the guide recommends. */
@@ -238,9 +242,12 @@ final class Publisher {
   private Result overHttp(Batch batch) throws Exception {
     List<String> options = options(batch);
     Step step = batch.step();
-    Stream.of("defer", "partition")
-        .filter(step.options()::containsKey)
-        .forEach(each -> options.add(each + "=" + step.text(each)));
+    if (step.options().containsKey("defer")) {
+      options.add("defer=" + delay(step));
+    }
+    if (step.options().containsKey("partition")) {
+      options.add("partition=" + step.text("partition"));
+    }
     List<String> lines = new ArrayList<>(batch.messages().stream().map(this::body).toList());
     if (step.is("oversized")) {
       options.add("skip_oversized=true");

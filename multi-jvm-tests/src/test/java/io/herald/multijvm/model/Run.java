@@ -37,7 +37,7 @@ final class Run {
   /** How long a node may make no progress, on an idle machine. Retries back off for up to 30 s. */
   static final Duration STALL_LIMIT = Duration.ofSeconds(Long.getLong("model.stall-seconds", 50));
 
-  private static final Pattern NUMBER = Pattern.compile("<m(\\d+)>");
+  static final Pattern NUMBER = Pattern.compile("<m(\\d+)>");
   private static final ObjectMapper JSON = new ObjectMapper();
 
   /** An HTTP response; status 0 if there was none. */

@@ -10,35 +10,43 @@ import akka.http.javadsl.model.headers.RawHeader;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxy;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
+import io.herald.multijvm.faults.history.Call;
+import io.herald.multijvm.faults.history.Census;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.multijvm.simulation.FaultyFileSystem;
 import io.herald.multijvm.simulation.Footprint;
+import io.herald.multijvm.simulation.OldCounters;
 import io.herald.multijvm.simulation.SimulatedNode;
 import io.herald.multijvm.simulation.SimulatedNode.Tuning;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.multijvm.simulation.World;
 import io.herald.persistence.journal.SimulatedDisk;
+import io.herald.persistence.journal.StoredText;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.testkit.NsqConnection;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /** Nodes in a {@link Simulation}, for one script. It knows exactly when each fault is in effect. */
 final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> {
@@ -58,10 +66,17 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   /** The longest pause between two checks for leftovers; each is four times the previous one. */
   private static final long CLEANUP_SECONDS_MAX = 1024;
 
+  private static final Duration LONG_LEAP = Duration.ofHours(6);
+
+  /** Shortly before a census, so that the nodes have several retention checks to catch up. */
+  private static final Duration LEAP = Duration.ofHours(2);
+
+  /** Overdue timers fire within a second, and their work needs a retention check or two. */
+  private static final Duration BETWEEN_LEAPS = Duration.ofMillis(2500);
+
   private final Host clients = Host.running();
   private final Simulation simulation = clients.simulation();
   private final World world;
-  private final Tuning tuning;
   private final Tally situations;
   private final List<String> verbs = new ArrayList<>(); // of the steps that are running
   private final List<Runnable> repairs = new ArrayList<>();
@@ -72,6 +87,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private boolean hasDamagedCursor;
   private boolean isStarting;
   private boolean failsAtStart; // whether the current disk fault outlasts the process
+  private Tuning tuning;
   private Run run; // null until the script begins
 
   /** A node's disk, and its process if it has one. */
@@ -169,16 +185,38 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   /** Creates the nodes' disks in a directory. The reserve of one that fills up must fit cursors. */
-  SimulatedDeployment(Store store, boolean fillsDisk, Path directory, Tally situations)
+  SimulatedDeployment(Store store, Script script, Path directory, Tally situations)
       throws IOException {
-    super(store, fillsDisk ? 16 : Host.running().simulation().oneOf(32, 64, 256));
+    super(store, fillsDisk(script) ? 16 : Host.running().simulation().oneOf(32, 64, 256));
     this.situations = situations;
     this.world = new World(simulation, store.nodes, scale, bucket);
     this.tuning = Tuning.of(world);
     world.onStored = this::onStored;
     for (int index = 0; index < store.nodes; index++) {
-      nodes.add(new Machine(index, directory, fillsDisk ? (256L << 20) / scale : 1L << 30));
+      nodes.add(new Machine(index, directory, fillsDisk(script) ? (256L << 20) / scale : 1L << 30));
     }
+    script.lines().stream()
+        .limit(1)
+        .filter(line -> line.startsWith("old-counters"))
+        .forEach(line -> startOld(Step.parse(line)));
+  }
+
+  private static boolean fillsDisk(Script script) {
+    return script.toString().contains("small-disk");
+  }
+
+  /**
+   * Starts offsets, segment numbers, Raft terms and the monotonic clock's milliseconds just below 2
+   * to the power of {@code bits}. The step itself then restarts the nodes.
+   */
+  private void startOld(Step step) {
+    OldCounters old = new OldCounters(1L << step.number("bits", 31), step.number("messages", 1));
+    world.beforeStoring = old::replace;
+    String crossing = "counters above 2 to the " + step.number("bits", 31);
+    world.onStored =
+        world.onStored.andThen(record -> situations.count(crossing, old.haveCrossedIn(record)));
+    world.raft.ifPresent(raft -> raft.startAtTerm((1L << 31) - 3)); // a term has only 32 bits
+    simulation.leap(TimeUnit.MILLISECONDS.toNanos(old.boundary() - 300L * old.messages()));
   }
 
   @Override
@@ -285,6 +323,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
         }
       }
       case "fail-disk" -> failDisk(machine, step);
+      case "old-counters" -> world.beforeStoring = UnaryOperator.identity();
+      case "age" -> age(step.millis("for"));
+      case "downtime" -> stayDown(step);
       case "isolate" -> {
         world.isolated.add(machine.index);
         repairLater(step, () -> world.isolated.remove(machine.index));
@@ -300,6 +341,67 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
             });
       }
     }
+  }
+
+  /** Time leaps a few hours at once, and the nodes run for some seconds after each leap. */
+  private void age(long millis) throws IOException {
+    awaitCalm();
+    for (long rest = millis; rest > 0; ) {
+      long leap = Math.min(rest, (rest > Census.CLEANUP_MILLIS ? LONG_LEAP : LEAP).toMillis());
+      rest -= leap;
+      simulation.leap(TimeUnit.MILLISECONDS.toNanos(leap));
+      clients.pause(BETWEEN_LEAPS.toNanos());
+    }
+    awaitCalm();
+    boolean isAfterCleanup = millis >= Census.CLEANUP_MILLIS && bucket.faults().isEmpty();
+    run.history.censuses.add(new Census(millis(), storedMessages(), isAfterCleanup));
+  }
+
+  /** Waits until the short faults have ended, and no request can take effect anymore. */
+  private void awaitCalm() {
+    heal();
+    long rest = Math.max(AFTERMATH_MILLIS, disturbedUntil - millis());
+    clients.pause(TimeUnit.MILLISECONDS.toNanos(rest));
+  }
+
+  @Override
+  void leap(Duration span) {
+    awaitCalm();
+    run.history.downtimes.add(run.history.between(millis(), millis() + span.toMillis()));
+    simulation.leap(span.toNanos());
+    clients.pause(BETWEEN_LEAPS.toNanos());
+  }
+
+  /** A file or object for the number of each message that any of them contains. */
+  private Map<Long, String> storedMessages() throws IOException {
+    Map<String, byte[]> all = new TreeMap<>(bucket.objects());
+    for (Machine machine : nodes) {
+      try (Stream<Path> files = Files.walk(machine.disk.path())) {
+        for (Path file : files.filter(each -> each.toFile().isFile()).toList()) {
+          all.put(
+              "node" + machine.index + "/" + machine.disk.path().relativize(file),
+              Files.readAllBytes(file));
+        }
+      }
+    }
+    Map<Long, String> places = new HashMap<>();
+    for (Map.Entry<String, byte[]> each : all.entrySet()) {
+      Run.NUMBER
+          .matcher(StoredText.of(each.getValue()))
+          .results()
+          .forEach(found -> places.put(Long.valueOf(found.group(1)), each.getKey()));
+    }
+    return places;
+  }
+
+  /** The stopped nodes stay down {@code for} hours. All other options change their flags. */
+  private void stayDown(Step step) {
+    Map<String, String> flags = new TreeMap<>(step.options());
+    flags.keySet().removeAll(Set.of("for", "crash", "node"));
+    tuning = tuning.withFlags(flags);
+    leap(Duration.ofMillis(step.millis("for")));
+    Call change = run.history.between(millis(), millis());
+    flags.forEach((name, value) -> run.history.nodeSettings.get(name).write(change, value));
   }
 
   /**

@@ -33,6 +33,9 @@ class SimulationTest {
           "PartitionRestored",
           "OverflowAdded",
           "ChannelsConfirmed",
+          "MessagesDiscarded",
+          "counters above 2 to the 31",
+          "counters above 2 to the 32",
           "crash at a disk operation",
           "failed STAT at startup",
           "failed READ",
@@ -63,20 +66,23 @@ class SimulationTest {
   /** The order differs, so a seed cannot depend on those that ran before it. */
   @Test
   void aSeedGivesTheSameTraceInTwoJvms() throws Exception {
-    ChildProcess one = start(false, "1:1+4", "3:1");
+    ChildProcess one = start(false, "1:1+4", "3:1", "1:106");
     if (Volume.isReduced()) { // checks the seeds against the model, and leaves the comparison to CI
-      assertThat(hashes(one)).hasSize(5);
+      assertThat(hashes(one)).hasSize(6);
       return;
     }
-    ChildProcess other = start(false, "3:1", "1:3+2", "1:1+2");
+    ChildProcess other = start(false, "1:106", "3:1", "1:3+2", "1:1+2");
 
-    assertThat(hashes(one)).hasSize(5).doesNotHaveDuplicates().hasSameElementsAs(hashes(other));
+    assertThat(hashes(one)).hasSize(6).doesNotHaveDuplicates().hasSameElementsAs(hashes(other));
   }
 
   @Test
   @Tag("long")
   void fixedSeedsAndFormerBugsMatchTheModel() throws Exception {
-    assertReached(output(start(false, REGRESSIONS, "1:5+60", "3:2+15", LATE_REQUESTS)), SITUATIONS);
+    ChildProcess simulator =
+        start(false, REGRESSIONS, "1:5+60", "3:2+15", LATE_REQUESTS, "1:100+16", "3:100+3");
+
+    assertReached(output(simulator), SITUATIONS);
   }
 
   /** Runs the jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */
@@ -85,7 +91,7 @@ class SimulationTest {
   @Tag("campaign")
   void newSeedsMatchTheModel() throws Exception {
     String jobs = System.getProperty("model.jobs", "");
-    long first = new Random().nextInt(1_000_000) * 1_000_000L;
+    long first = new Random().nextInt(1_000_000) * 1_000_000L + new Random().nextInt(200);
     long seconds = Long.getLong("model.seconds", Volume.of(60, 3600));
     if (jobs.isEmpty()) {
       jobs = "1:%d+%ds 3:%d+%ds".formatted(first, seconds * 2 / 3, first, seconds / 3);

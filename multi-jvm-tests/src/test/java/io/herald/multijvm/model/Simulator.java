@@ -163,13 +163,11 @@ final class Simulator {
 
   private Result run(Store store, long seed, Script script) {
     Simulation simulation = new Simulation(seed);
-
-    boolean fillsDisk = script.toString().contains("small-disk");
     try {
       Optional<Failure> failure =
           simulation.run(
               () -> {
-                deployment = new SimulatedDeployment(store, fillsDisk, directory, situations);
+                deployment = new SimulatedDeployment(store, script, directory, situations);
                 try {
                   return new Driver(() -> deployment, tally).run(script);
                 } finally {

@@ -1,5 +1,6 @@
 package io.herald.multijvm.model;
 
+import io.herald.multijvm.faults.history.Settings;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -31,6 +32,11 @@ record Step(String verb, String topic, String channel, Map<String, String> optio
 
   int number(String name, int fallback) {
     return options.containsKey(name) ? Integer.parseInt(options.get(name)) : fallback;
+  }
+
+  /** An option in milliseconds, or in hours with the suffix {@code h}; 0 if it is absent. */
+  long millis(String name) {
+    return text(name).endsWith("h") ? Settings.millis(text(name)) : number(name, 0);
   }
 
   boolean is(String name) {

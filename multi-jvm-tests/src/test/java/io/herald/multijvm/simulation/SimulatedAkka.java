@@ -98,6 +98,9 @@ public final class SimulatedAkka {
   public static final class Timers extends AbstractScheduler {
     private static final long TICK_NANOS = 10_000_000;
 
+    /** A periodic timer that is later than this has seen a leap, and skips the missed runs. */
+    private static final long CATCH_UP_NANOS = 60_000_000_000L;
+
     private final Host host = Host.running();
 
     @SuppressWarnings("UnusedVariable") // Akka requires this signature
@@ -139,7 +142,7 @@ public final class SimulatedAkka {
                 () -> {
                   next = null;
                   if (interval > 0) {
-                    startAt(due + interval);
+                    startAt((host.nanos() - due > CATCH_UP_NANOS ? host.nanos() : due) + interval);
                   }
                   task.run();
                 });
@@ -215,7 +218,7 @@ public final class SimulatedAkka {
     @Override
     public byte[] toBinary(Object record) {
       node.world.onStored.accept(record);
-      return real.toBinary(record);
+      return real.toBinary(node.world.beforeStoring.apply(record));
     }
 
     @Override

@@ -67,6 +67,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
@@ -105,7 +106,8 @@ public final class SimulatedNode {
   private NsqdRoutes routes; // null unless the port is open
 
   /** The sizes and timeouts that the seed chooses for all nodes, most of them tiny. */
-  public record Tuning(long heapBytes, int loops, List<String> flags, Map<String, Object> akka) {
+  public record Tuning(
+      long heapBytes, int loops, Map<String, String> flags, Map<String, Object> akka) {
     public static Tuning of(World world) {
       Simulation random = world.simulation;
       Map<String, Object> akka = new HashMap<>();
@@ -125,13 +127,25 @@ public final class SimulatedNode {
       akka.put("herald.remote.append-window-count", random.oneOf(2, 16_384));
       akka.put("herald.topic-idle-timeout", random.oneOf(100, 1000, 30_000) + "ms");
       akka.put("akka.actor.default-dispatcher.throughput", random.oneOf(1, 64));
-      List<String> flags =
-          List.of(
-              "--store=" + (world.raft.isPresent() ? "replicated" : "embedded"),
-              "--retention-check-interval=" + random.oneOf(200, 1000) + "ms",
-              "--min-free-space=" + (16 << 20) / world.scale,
-              "--broadcast-address=node");
+      Map<String, String> flags =
+          Map.of(
+              "store",
+              world.raft.isPresent() ? "replicated" : "embedded",
+              "retention-check-interval",
+              random.oneOf(200, 1000) + "ms",
+              "min-free-space",
+              Integer.toString((16 << 20) / world.scale),
+              "broadcast-address",
+              "node");
       return new Tuning(random.oneOf(16, 128) * (1L << 20), random.oneOf(1, 2), flags, akka);
+    }
+
+    /** The same with some flags changed. An empty value removes a flag. */
+    public Tuning withFlags(Map<String, String> changes) {
+      Map<String, String> changed = new TreeMap<>(flags);
+      changed.putAll(changes);
+      changed.values().removeIf(String::isEmpty);
+      return new Tuning(heapBytes, loops, changed, akka);
     }
 
     /** Whether a power cut may lose the messages of the last sync interval. */
@@ -206,12 +220,17 @@ public final class SimulatedNode {
 
   /** The settings, with a segment size below the range of its flag. */
   private LoadedSettings settings() {
-    List<String> flags = new ArrayList<>(tuning.flags());
+    List<String> flags = new ArrayList<>();
+    tuning.flags().forEach((name, value) -> flags.add("--" + name + "=" + value));
     flags.add("--data-path=" + disk.path());
     world.raft.ifPresent(
         raft -> Stream.of(1, 2, 3).forEach(n -> flags.add("--cluster-seed=127.0.0." + n)));
     LoadedSettings loaded = SettingsLoader.load(flags, Map.of());
-    Record small = with(loaded.settings().store(), "segmentBytes", (1L << 20) / world.scale);
+    long bytes =
+        tuning.flags().containsKey("segment-bytes")
+            ? loaded.settings().store().segmentBytes()
+            : 1 << 20;
+    Record small = with(loaded.settings().store(), "segmentBytes", bytes / world.scale);
     return with(loaded, "settings", with(loaded.settings(), "store", small));
   }
 

@@ -37,8 +37,10 @@ import java.net.SocketAddress;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Delayed;
 import java.util.concurrent.Executor;
@@ -96,6 +98,7 @@ final class SimulatedSockets {
   /** One direction of a connection or link. */
   static final class Wire {
     private final Host to;
+    private final Queue<Runnable> arrivals = new ArrayDeque<>(); // in order, even if time leaps
     private long lastNanos;
 
     Wire(Host to) {
@@ -108,7 +111,8 @@ final class SimulatedSockets {
 
     void send(long extraNanos, Runnable arrival) {
       lastNanos = Math.max(lastNanos, to.nanos() + to.simulation().delay(200) + extraNanos);
-      to.after(lastNanos - to.nanos(), arrival);
+      arrivals.add(arrival);
+      to.after(lastNanos - to.nanos(), () -> arrivals.remove().run());
     }
   }
 

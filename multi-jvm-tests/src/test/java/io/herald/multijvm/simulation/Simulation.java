@@ -101,6 +101,21 @@ public final class Simulation {
     return TimeUnit.NANOSECONDS.toMillis(EPOCH_NANOS + now);
   }
 
+  /**
+   * Advances the time of all hosts at once. Each event that becomes overdue keeps its delay, up to
+   * a second, so that running operations end before their timeouts.
+   */
+  public void leap(long nanos) {
+    List<Event> waiting = List.copyOf(queue);
+    queue.clear();
+    for (Event event : waiting) {
+      long delay = Math.min(event.nanos - now, TimeUnit.SECONDS.toNanos(1));
+      event.nanos = Math.max(event.nanos, now + nanos + delay);
+      queue.add(event);
+    }
+    now += nanos;
+  }
+
   public SplittableRandom random() {
     return random;
   }

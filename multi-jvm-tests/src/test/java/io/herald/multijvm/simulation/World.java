@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 
 /** What the simulated nodes share: the links between them, Raft and the archive. */
 public final class World {
@@ -33,6 +34,9 @@ public final class World {
 
   /** Receives each record of a topic, manifest or cursor just before it is written. */
   public Consumer<Object> onStored = record -> {};
+
+  /** Returns the record to store instead, which must have the same class. */
+  public UnaryOperator<Object> beforeStoring = record -> record;
 
   public final LateRequests lateRequests = new LateRequests();
 

@@ -93,6 +93,11 @@ public final class SimulatedRaft {
     return 2 * all.size() > members.length ? all : List.of();
   }
 
+  /** Sets the term of all groups, before their first election. */
+  public void startAtTerm(long term) {
+    groups.forEach(group -> group.term = term);
+  }
+
   /** Has a group's leader hand over to a random node, as the balancer would. */
   public void transfer(int group) {
     Member leader = groups.get(group % groups.size()).leader;

@@ -4,8 +4,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /**
  * What a channel has delivered, and what it may contain. For each message, a {@link Register} says
@@ -17,6 +19,9 @@ import java.util.function.Function;
 public final class ChannelHistory {
   /** A request that makes some messages unfinished or finished. */
   private record Change(Call call, boolean isUnfinished, Function<Message, Effect> effect) {}
+
+  /** The messages that were unfinished when an administrator began to discard all of them. */
+  private record Backlog(Call discard, Set<Message> messages) {}
 
   public final TopicHistory topic;
   public final String name;
@@ -37,6 +42,8 @@ public final class ChannelHistory {
   private final List<Change> changes = new CopyOnWriteArrayList<>();
   private final List<Call> rewinds = new CopyOnWriteArrayList<>();
 
+  private final List<Backlog> backlogs = new CopyOnWriteArrayList<>();
+
   /** Calls other than faults that can take a message away from its consumer or bring it back. */
   private final List<Call> interruptions = new CopyOnWriteArrayList<>();
 
@@ -52,7 +59,7 @@ public final class ChannelHistory {
     this.topic = topic;
     this.name = name;
     this.history = topic.history;
-    this.settings = new Settings(history);
+    this.settings = new Settings(history, true);
     this.exists = new Register<>(history, false);
     this.isPaused = new Register<>(history, false);
   }
@@ -98,6 +105,17 @@ public final class ChannelHistory {
   public void discard(Call call, Function<Message, Effect> selected) {
     interrupt(call);
     changes.add(new Change(call, false, selected));
+  }
+
+  /** Starts the retention of all unfinished messages again. Call this before their discard. */
+  public void retainBacklog(Call discard) {
+    long now = history.now();
+    Set<Message> owed =
+        topic.messages.stream()
+            .filter(each -> !topic.mayWithhold(each, history.between(now, now)))
+            .filter(each -> isOwed(each, now, now))
+            .collect(Collectors.toSet());
+    backlogs.add(new Backlog(discard, owed));
   }
 
   /** Makes the selected messages unfinished again. A rewind never finishes a message. */
@@ -203,6 +221,45 @@ public final class ChannelHistory {
 
   boolean mayBeUnfinished(Message message, long from, long to) {
     return state(message, message.publish).mayBe(true, from, to);
+  }
+
+  /** Whether a message was certainly not unfinished between two instants. */
+  boolean hasFinished(Message message, long from, long to, Limits limits) {
+    List<Receipt> same = receiptsOf(message).stream().filter(it -> it.receivedAt <= to).toList();
+    Receipt last = same.isEmpty() ? null : same.get(same.size() - 1);
+    if (last == null || last.state != Receipt.State.FINISHED) {
+      return !mayBeUnfinished(message, from, to);
+    }
+    long storedBy = last.finishedAt + limits.late().plus(limits.settle()).toMillis();
+    return !mayBeUnfinished(message, from, to)
+        || (storedBy < from
+            && last.session.brokenAt() > storedBy
+            && !history.isDisrupted(topic, last.sentAfter(), storedBy)
+            && changes.stream()
+                .filter(each -> each.isUnfinished() && each.call().overlaps(last.receivedAt, to))
+                .allMatch(each -> each.effect().apply(message) == Effect.NONE));
+  }
+
+  /** When an administrator has last discarded a message before some time; 0 if that is unsure. */
+  long discardedAt(Message message, long before) {
+    long latest = 0;
+    for (Backlog each : backlogs) {
+      Call call = each.discard();
+      if (call.isOk()
+          && call.end() < before
+          && each.messages().contains(message)
+          && receiptsOf(message).stream().allMatch(it -> it.finishedAt > call.end())
+          && !topic.mayHaveRemoved(message, call.end())
+          && !mayBeDeadLetter(message, call.end())
+          && history.restores.stream().noneMatch(it -> it.call().overlaps(call.begin, before))) {
+        latest = Math.max(latest, call.begin);
+      }
+    }
+    return latest;
+  }
+
+  synchronized long lastRequeuedUntil() {
+    return receipts.stream().mapToLong(each -> each.requeuedUntil).max().orElse(0);
   }
 
   /** Whether a message was unfinished all the time between two instants. */

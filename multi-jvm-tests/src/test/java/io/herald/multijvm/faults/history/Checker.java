@@ -60,6 +60,7 @@ public final class Checker {
     for (TopicHistory topic : history.topics()) {
       StoredOnce.check(topic, violations); // first, because it determines the messages' IDs
       Ordering.checkStored(topic, violations);
+      history.censuses.forEach(each -> new Retention(topic, limits).check(each, violations));
       for (ChannelHistory channel : topic.channels) {
         redeliveries.check(channel);
         new Ordering(channel, limits, violations).check();

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -481,7 +482,7 @@ class CheckerTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aRewindMustReplayUnlessRetentionMayHaveDeletedTheMessages(boolean hasRetention) {
-    topic.settings.get("retention-age").write(call(Outcome.OK), hasRetention ? "1s" : "");
+    topic.settings.get("retention-age").write(call(Outcome.OK), hasRetention ? "0s" : "");
     channel.rewind(call(Outcome.OK), any -> Effect.CERTAIN);
     channel.drained(call(Outcome.OK));
     assertFindingUnless(hasRetention, "I1_KEPT");
@@ -676,6 +677,61 @@ class CheckerTest {
     publish();
     channel.drained(call(Outcome.OK));
     assertFinding("I1_KEPT: 0:202");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {150, 160})
+  void aFinishedMessageMustBeDeletedAfterTwoRetentionAges(int hours) {
+    work(20_000);
+    reconnect();
+    census(hours, Map.of(0L, "a file"));
+    assertFindingUnless(hours == 150, "is still in a file");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void anUnfinishedMessageMayBeStoredUntilItExpires(boolean hasTtl) {
+    topic.settings.get("ttl").write(call(Outcome.OK), hasTtl ? "24h" : "");
+    census(200, Map.of(publish().firstId(), "a file"));
+    assertFindingUnless(!hasTtl, "is still in a file");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {23, 25})
+  void aMessageMustBeStoredForTheRetentionAgeOfTheNodes(int hours) {
+    history.nodeSettings.get("retention-age").write(call(Outcome.OK), "24h");
+    census(hours, Map.of());
+    assertFindingUnless(hours == 25, "deleted too early");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {71, 73})
+  void aDiscardedBacklogMustBeStoredForAnotherRetentionAge(int hours) {
+    publish();
+    now += Duration.ofDays(10).toMillis();
+    Call empty = history.begin();
+    channel.retainBacklog(empty);
+    channel.skip(empty.end(Outcome.OK), any -> Effect.CERTAIN);
+    census(hours, Map.of());
+    assertFindingUnless(hours == 73, "deleted too early");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aCrashMayShortenADelayOnlyBeforeItIsStored(boolean isStored) {
+    Receipt requeued = receive(publish());
+    history.requeued(requeued, 3_600_000);
+    reconnect();
+    now += isStored ? 60_000 : 0;
+    kill();
+    session = open(channel);
+    again(requeued, 2);
+    assertFindingUnless(!isStored, "shortened an old delay");
+  }
+
+  private void census(int afterHours, Map<Long, String> places) {
+    now += Duration.ofHours(afterHours).toMillis();
+    history.censuses.add(new Census(now, places, true));
   }
 
   /** A rule that compares all pairs of messages would not finish. */

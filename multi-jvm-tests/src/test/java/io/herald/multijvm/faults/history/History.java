@@ -22,6 +22,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.stream.LongStream;
 
 /**
  * Everything that the clients of one round or script have observed. Most events are also written to
@@ -35,6 +36,13 @@ public final class History implements AutoCloseable {
   private record HandOver(String topic, long from, long to) {}
 
   public final List<Restore> restores = new CopyOnWriteArrayList<>();
+  public final List<Census> censuses = new CopyOnWriteArrayList<>();
+
+  /** The long periods in which no node ran, oldest first. */
+  public final List<Call> downtimes = new CopyOnWriteArrayList<>();
+
+  /** The flags that a script has given to all nodes. */
+  public final Settings nodeSettings = new Settings(this, false);
 
   /**
    * Whether disks have been small, so that writes fail, and segments are deleted or evicted early.
@@ -350,6 +358,25 @@ public final class History implements AutoCloseable {
             channel ->
                 channel.topic.messages.stream()
                     .noneMatch(each -> channel.isOwed(each, after, after)));
+  }
+
+  /** The instant from which the nodes have run for {@code millis} until {@code to}. */
+  long uptimeBefore(long to, long millis) {
+    long from = to - millis;
+    for (int n = downtimes.size() - 1; n >= 0; n--) {
+      Call each = downtimes.get(n);
+      from -= each.end() <= to && each.end() > from ? each.end() - each.begin : 0;
+    }
+    return from;
+  }
+
+  /** The time at which the last delay of a publish or a requeue ends. */
+  public long lastDueAt() {
+    return LongStream.concat(
+            sends.stream().filter(each -> !each.isRejected()).mapToLong(each -> each.dueAt),
+            channels().stream().mapToLong(ChannelHistory::lastRequeuedUntil))
+        .max()
+        .orElse(0);
   }
 
   /** True if a fault was active at any time during the interval. */

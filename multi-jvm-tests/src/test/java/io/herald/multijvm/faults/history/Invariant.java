@@ -29,5 +29,7 @@ public enum Invariant {
   /** Replicas eventually store the same data. */
   I13_COPIED,
   /** No node exits or restarts by itself, unless its disk fails. */
-  I14_UNINTERRUPTED
+  I14_UNINTERRUPTED,
+  /** A finished or expired message is stored for its retention age, and then deleted. */
+  I15_RETAINED
 }

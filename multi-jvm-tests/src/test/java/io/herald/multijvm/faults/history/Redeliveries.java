@@ -79,6 +79,10 @@ final class Redeliveries {
           && again.attempt < before.attempt
           && isSettled(before, again)) {
         add(I6_TIMELY, "a fault undid an old attempt", before, again);
+      } else if (isTooEarly(before, again)
+          && isSettled(before, again)
+          && !mayHaveCrossed(before, again)) {
+        add(I6_TIMELY, "a fault shortened an old delay", before, again);
       }
     } else if (isStillInFlight(before, again) && !mayHaveCrossed(before, again)) {
       add(I3_SETTLED, "came again while in flight", before, again);

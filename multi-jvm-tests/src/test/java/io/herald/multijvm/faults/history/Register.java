@@ -21,9 +21,15 @@ public final class Register<V> {
 
   private final History history;
   private final Set<V> initial;
+  private final boolean isInBackups;
   private final List<Write<V>> writes = new CopyOnWriteArrayList<>();
 
   Register(History history, V initial) {
+    this(history, initial, true);
+  }
+
+  Register(History history, V initial, boolean isInBackups) {
+    this.isInBackups = isInBackups;
     this.history = history;
     this.initial = Set.of(initial);
   }
@@ -54,7 +60,7 @@ public final class Register<V> {
     }
     List<Write<V>> all = new ArrayList<>(writes);
     for (History.Restore restore : history.restores) {
-      if (restore.call().begin <= to) {
+      if (isInBackups && restore.call().begin <= to) {
         Call backup = restore.backup();
         long end = Math.min(backup.end(), restore.call().begin - 1);
         all.add(new Write<>(restore.call(), possible(backup.begin, end), true));

@@ -7,15 +7,17 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
-/** The settings of a topic or channel by name; the empty string means unset. Thread-safe. */
+/** A node's, topic's or channel's settings by name; the empty string means unset. Thread-safe. */
 public final class Settings {
   private static final Set<String> UNSET = Set.of("");
 
   private final History history;
+  private final boolean areInBackups;
   private final Map<String, Register<String>> values = new ConcurrentHashMap<>();
   private final List<Consumer<Register<String>>> resets = new ArrayList<>();
 
-  Settings(History history) {
+  Settings(History history, boolean areInBackups) {
+    this.areInBackups = areInBackups;
     this.history = history;
   }
 
@@ -23,7 +25,7 @@ public final class Settings {
     return values.computeIfAbsent(
         name,
         any -> {
-          Register<String> value = new Register<>(history, "");
+          Register<String> value = new Register<>(history, "", areInBackups);
           resets.forEach(reset -> reset.accept(value));
           return value;
         });
@@ -65,9 +67,10 @@ public final class Settings {
     return constant(name, time, history.now());
   }
 
-  /** Parses a duration in whole seconds, such as {@code 2s}. */
-  public static long millis(String seconds) {
-    return 1000 * Long.parseLong(seconds.replace("s", ""));
+  /** Parses a duration in whole seconds or hours, such as {@code 2s}. */
+  public static long millis(String duration) {
+    long unit = duration.endsWith("h") ? 3_600_000 : 1000;
+    return unit * Long.parseLong(duration.substring(0, duration.length() - 1));
   }
 
   /** Parses a size in bytes or whole mebibytes, such as {@code 2MiB}. */

@@ -3,6 +3,7 @@ package io.herald.multijvm.faults.history;
 import static io.herald.multijvm.faults.history.Invariant.I5_WITHHELD;
 import static io.herald.multijvm.faults.history.Invariant.I6_TIMELY;
 
+import io.herald.cluster.runtime.NodeClock;
 import java.util.List;
 
 /** I5 and I6: when a message must not be delivered, and when it must be. */
@@ -48,8 +49,8 @@ final class Timeliness {
     long sent = receipt.previous == null ? receipt.sentAfter() : receipt.previous.receivedAt;
     long expiry = send.end() + send.delayMillis() + ttl;
     long late = limits.late().toMillis();
-    // A node suspends expiry for one TTL after some starts, and a paused channel expires nothing.
-    long calm = sent - late - ttl;
+    // A node suspends expiry for a while after some starts, and a paused channel expires nothing.
+    long calm = sent - late - Math.min(ttl, NodeClock.ERROR_MAX.toMillis());
     if (sent > expiry + late
         && !history.isDisrupted(topic, calm, at)
         && !channel.isPaused.mayBe(true, calm, at)) {

@@ -1,8 +1,11 @@
 package io.herald.multijvm.faults.history;
 
 import io.herald.protocol.message.MessageId;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -14,6 +17,9 @@ public final class TopicHistory {
 
   /** More than a stored message takes besides its payload. */
   private static final int OVERHEAD_BYTES = 400;
+
+  private static final String RETENTION_AGE_DEFAULT = "72h";
+  private static final String LOCAL_RETENTION_AGE_DEFAULT = "6h";
 
   public final String name;
   public final Settings settings;
@@ -56,7 +62,7 @@ public final class TopicHistory {
   TopicHistory(History history, String name) {
     this.name = name;
     this.history = history;
-    this.settings = new Settings(history);
+    this.settings = new Settings(history, true);
     this.isPaused = new Register<>(history, false);
     this.isOrdered = new Register<>(history, false);
   }
@@ -99,10 +105,31 @@ public final class TopicHistory {
 
   /** Whether a message was in the log all the time during a call, even if it is finished. */
   public boolean retains(Message message, Call call) {
+    long since = message.publish.begin;
+    long retainedFrom =
+        channels.stream()
+            .mapToLong(each -> each.discardedAt(message, call.begin))
+            .reduce(since, Math::max);
     return holds(message, call)
         && !history.wasDiskSmall
-        && Stream.of("retention-age", "retention-bytes", "limit-bytes", "overflow-limit-bytes")
-            .allMatch(limit -> settings.isUnset(limit, message.publish.begin, call.end()));
+        && call.end()
+            < retainedFrom + Collections.min(retentionAges(since, call.end())) - CLOCK_ERROR_MILLIS
+        && Stream.of("retention-bytes", "limit-bytes", "overflow-limit-bytes")
+            .allMatch(limit -> settings.isUnset(limit, since, call.end()));
+  }
+
+  /** The retention ages that may have been in effect between two instants, in milliseconds. */
+  List<Long> retentionAges(long from, long to) {
+    return inEffect("retention-age", RETENTION_AGE_DEFAULT, from, to);
+  }
+
+  /** The possible values of a duration that a topic inherits from the nodes unless it sets it. */
+  private List<Long> inEffect(String setting, String fallback, long from, long to) {
+    Set<String> values = new HashSet<>(settings.between(setting, from, to));
+    if (values.remove("")) {
+      values.addAll(history.nodeSettings.between(setting, from, to));
+    }
+    return values.stream().map(each -> Settings.millis(each.isEmpty() ? fallback : each)).toList();
   }
 
   private Register<Boolean> stored(Message message) {
@@ -164,9 +191,12 @@ public final class TopicHistory {
 
   /** Whether a message's segment may have been evicted to the archive. */
   public boolean mayBeEvicted(Message message) {
+    long since = message.publish.begin;
+    List<Long> ages =
+        inEffect("local-retention-age", LOCAL_RETENTION_AGE_DEFAULT, since, history.now());
     return history.wasDiskSmall
-        || !settings.isUnsetSince("local-retention-age", message.publish.begin)
-        || !settings.isUnsetSince("local-retention-bytes", message.publish.begin);
+        || since + Collections.min(ages) <= history.now()
+        || !settings.isUnsetSince("local-retention-bytes", since);
   }
 
   /** Lets a power cut undo the FINs that were stored from some time until now. */

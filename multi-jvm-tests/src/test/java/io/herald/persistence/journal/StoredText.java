@@ -1,0 +1,37 @@
+package io.herald.persistence.journal;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** Finds what a file or an archived object contains, without trusting any index or manifest. */
+public final class StoredText {
+  private static final String ZSTD_MAGIC = "(\u00b5/\u00fd";
+
+  /** The distance from a frame's size in its header to the frame; see storage-format.md. */
+  private static final int SIZE_BEFORE_FRAME = 40;
+
+  private static final ByteBuffer FRAME = ByteBuffer.allocateDirect(FrameCodec.STORED_BYTES_MAX);
+  private static final ByteBuffer PLAIN = ByteBuffer.allocateDirect(FrameCodec.PLAIN_BYTES_MAX);
+
+  private StoredText() {}
+
+  /** The bytes as text, with each intact compressed frame replaced by its content. */
+  public static synchronized String of(byte[] bytes) throws IOException {
+    String stored = new String(bytes, ISO_8859_1);
+    StringBuilder text = new StringBuilder();
+    int copied = 0;
+    int at = stored.indexOf(ZSTD_MAGIC, SIZE_BEFORE_FRAME);
+    for (; at >= 0; at = stored.indexOf(ZSTD_MAGIC, Math.max(copied, at + 1))) {
+      int size = ByteBuffer.wrap(bytes).getInt(at - SIZE_BEFORE_FRAME);
+      if (size > 0
+          && size <= Math.min(bytes.length - at, FRAME.capacity())
+          && FrameCodec.decompress(FRAME.clear().put(bytes, at, size).flip(), PLAIN)) {
+        text.append(stored, copied, at).append(ISO_8859_1.decode(PLAIN));
+        copied = at + size;
+      }
+    }
+    return text.append(stored, copied, bytes.length).toString();
+  }
+}
