@@ -639,14 +639,19 @@ final class Delivery {
       boolean isForIt = batch.metadata().isFor(name);
       long due = batch.deferrals().dueMillisOf(offset);
       noteDelay(due, batch);
+      long born = capped(batch.deliverableMillis(offset), batch, now);
       if (!ledger.admit(offset, isForIt, due, now)) {
+        if (ledger.order().isExpired(born, now)) {
+          // Check again once its key is known. After a passivation, it would be unknown again.
+          expiry.foundExpired();
+        }
         return;
       }
       limitRate(now, MessageFrame.next(batch.bytes(), position) - position);
       Redelivery outcome =
           ledger.redeliver(
               offset,
-              capped(batch.deliverableMillis(offset), batch, now),
+              born,
               now,
               (consumer, delivered, attempts) -> {
                 if (attempts >= Stuck.RETRYING_FROM_ATTEMPT) {
