@@ -72,8 +72,9 @@ final class BatchSource {
   private boolean isLastReadEmpty;
   private boolean isFromArchive;
   private boolean isLate; // the last read has failed, or is taking too long
-  private boolean awaitsAge; // a read was started to check the next message's TTL
+  private boolean awaitsNext; // a read was started to find the next message or check its TTL
   private long pulls;
+  private long probedOffset = -1; // see probeGap()
 
   BatchSource(
       ChannelContext context,
@@ -239,14 +240,14 @@ final class BatchSource {
     countedBytes = budget.recountChannel(countedBytes, 0);
     stopReading();
     isLate = false;
-    awaitsAge = false;
+    awaitsNext = false;
     request++;
     isAsking = false;
     discardReadDeferrals();
   }
 
   private void buffer(MessageBatch batch) {
-    awaitsAge = false;
+    awaitsNext = false;
     batches.add(batch);
     bufferedBytes += batch.heapBytes();
   }
@@ -348,10 +349,10 @@ final class BatchSource {
    */
   void readAhead(boolean isAgeWanted) {
     chargeBuffered();
-    awaitsAge = (awaitsAge || isAgeWanted) && batches.isEmpty();
+    awaitsNext = (awaitsNext || isAgeWanted) && batches.isEmpty();
     boolean isNeeded =
         batches.isEmpty()
-            ? ledger.wantsUnread() || awaitsAge || isLate // retry a failed read even without RDY
+            ? ledger.wantsUnread() || awaitsNext || isLate // retry a failed read even without RDY
             : reading != null && batches.size() == 1 && !isBudgetLow(bufferedBytes);
     if (isAsking || !hasUnread() || !isNeeded) {
       return;
@@ -372,23 +373,41 @@ final class BatchSource {
     }
   }
 
+  /**
+   * Finds the next message if the channel has no consumer and may be in a gap that compaction has
+   * left. Nothing else would move the channel, so the gap would count as its backlog forever.
+   */
+  void probeGap() {
+    long offset = ledger.readOffset();
+    if (offset != probedOffset && ledger.consumerCount() == 0 && hasUnread() && batches.isEmpty()) {
+      probedOffset = offset;
+      context.read(offset, 0, reply -> awaitsNext |= offset < compactedTo(reply));
+    }
+  }
+
+  private static long compactedTo(ReadReply reply) {
+    if (reply instanceof ReadReply.Stored stored) {
+      Segment segment = stored.current().get();
+      return segment == null ? 0 : segment.compactedTo();
+    }
+    return reply instanceof ReadReply.Missing gap && gap.isCompacted() ? gap.nextOffset() : 0;
+  }
+
   private void onAnswer(long asked, ReadReply reply) {
     if (asked != request) {
       return;
     }
     isAsking = false;
     isLate &= reply instanceof ReadReply.Stored;
+    compactedTo = compactedTo(reply);
     if (reply instanceof ReadReply.Found found) {
       found.batches().forEach(this::buffer);
     } else if (reply instanceof ReadReply.Missing missing) {
-      compactedTo = missing.isCompacted() ? missing.nextOffset() : 0;
       lose(missing.nextOffset());
     } else if (reply instanceof ReadReply.Stored stored) {
       isLastReadEmpty = true;
       isFromArchive = stored.isArchived();
       readingFrom = stored;
-      Segment segment = stored.current().get();
-      compactedTo = segment == null ? 0 : segment.compactedTo();
       long groupBytes = (budget.bytesMax() - budget.bytes()) / READS_PER_BUDGET;
       reading = context.history().read(stored, ledger.readOffset(), groupBytes);
     }

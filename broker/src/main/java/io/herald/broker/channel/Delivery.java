@@ -471,6 +471,9 @@ final class Delivery {
       expiry.askedForUnread(now);
     }
     batches.readAhead(isAgeWanted);
+    if (ledger.readOffset() < replayedTo) {
+      batches.probeGap();
+    }
     if (!ledger.isPaused()) {
       spans.readIfDue(now);
     }

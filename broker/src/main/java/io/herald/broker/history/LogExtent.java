@@ -1,6 +1,7 @@
 package io.herald.broker.history;
 
 import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import java.util.List;
 
@@ -39,16 +40,27 @@ public record LogExtent(List<Segment> segments) {
   }
 
   /**
-   * Counts the messages from {@code offset} on that compaction has removed from the segments that
-   * start below {@code end}. May undercount within a compacted segment.
+   * Counts the messages from {@code offset} on that compaction has removed, up to the segment that
+   * contains {@code end}. May undercount within a compacted segment.
    */
-  public long compactedAway(long offset, long end) {
-    return segments.stream()
-        .filter(each -> each.isCompacted() && each.baseOffset() < end)
-        .mapToLong(
-            each -> each.endOffset() - Math.max(offset, each.baseOffset()) - each.messageCount())
-        .filter(removed -> removed > 0)
-        .sum();
+  public long compactedAway(long offset, long end, Restores restores) {
+    long removed = 0;
+    long from = offset;
+    for (Segment each : segments) {
+      if (from < end && from < each.endOffset()) {
+        removed += Math.max(0, restores.count(from, each.endOffset()) - each.messageCount());
+        from = each.endOffset();
+      }
+    }
+    return removed;
+  }
+
+  /** Whether a missing message is in a gap that compaction has left, and so is not lost. */
+  public boolean isInGap(long offset) {
+    return !segments.isEmpty()
+        && offset >= segments.get(0).baseOffset()
+        && segments.stream()
+            .noneMatch(each -> offset >= each.completeFrom() && offset < each.endOffset());
   }
 
   /**

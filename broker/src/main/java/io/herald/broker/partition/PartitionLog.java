@@ -283,6 +283,10 @@ final class PartitionLog {
 
   private void summarize(ManifestState state) {
     latest = state;
+    // Otherwise, a replay could deliver deleted messages, which a redelivery would then not find.
+    state.replaced().stream()
+        .filter(each -> !each.isOpen())
+        .forEach(each -> cache.dropBelow(each.endOffset()));
     sealedBytes = state.sealedBytes();
     sealedCount =
         state.segments().stream()

@@ -111,6 +111,14 @@ final class TailCache {
     charge();
   }
 
+  /** Drops the batches that start below an offset. */
+  void dropBelow(long offset) {
+    while (size() > 0 && firstOffset(offset) < offset) {
+      dropOldest();
+    }
+    charge();
+  }
+
   /** Drops messages from the oldest batch, but not more than it contains. */
   private void dropMessages(long excess) {
     MessageBatch oldest = batches.get(dropped);

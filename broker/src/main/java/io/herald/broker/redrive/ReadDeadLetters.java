@@ -2,6 +2,7 @@ package io.herald.broker.redrive;
 
 import io.herald.broker.delivery.LedgerView;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.history.LogExtent;
 import io.herald.broker.inspect.MessageReader;
 import io.herald.broker.inspect.MessageReader.MessagesRead;
 import io.herald.broker.inspect.StoredMessage;
@@ -93,13 +94,19 @@ public record ReadDeadLetters(
                 replyTo.answer(
                     new DeadLettersRead(
                         read.messages(),
-                        read.lost(),
+                        withoutGaps(access, read.lost()),
                         read.unreadable(),
                         next(access, waiting, read),
                         waiting.end(),
                         waiting.total(),
                         waiting.room(),
                         waiting.seeks())));
+  }
+
+  /** A rewound channel counts the gaps of compacted segments as unread until it reaches them. */
+  private static List<Long> withoutGaps(PartitionAccess access, List<Long> missing) {
+    LogExtent extent = missing.isEmpty() ? LogExtent.NONE : access.extent();
+    return missing.stream().filter(offset -> !extent.isInGap(offset)).toList();
   }
 
   private static long next(PartitionAccess access, Waiting waiting, MessagesRead read) {

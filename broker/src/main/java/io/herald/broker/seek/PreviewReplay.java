@@ -109,7 +109,8 @@ public record PreviewReplay(Optional<ChannelName> channel, List<Destination> des
     if (settings.unwanted() == ChannelSettings.Unwanted.FINISH) {
       warnings.add("the channel has unwanted=finish, so it delivers only what the filters match");
     }
-    long removed = extent.compactedAway(expiredTo, channel.ledger().readOffset());
+    long removed =
+        extent.compactedAway(expiredTo, channel.ledger().readOffset(), channel.restores());
     return new Undelivered(replayed - replayed(channel, expiredTo) + removed, warnings);
   }
 

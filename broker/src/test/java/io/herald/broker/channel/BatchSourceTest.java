@@ -16,6 +16,7 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
@@ -105,6 +106,25 @@ class BatchSourceTest {
     }
   }
 
+  /** The read finds nothing, because compaction has replaced the segment meanwhile. */
+  @Test
+  void aReplacedSegmentIsReadAgain() {
+    try (PartitionWorld world = PartitionWorld.embedded(directory, "replaced", Limits.WIDE)) {
+      TestProbe<PartitionProtocol.Command> partition = world.kit.createTestProbe();
+      ActorRef<ChannelProtocol.Command> channel = channel(world, partition);
+      channel.tell(new ChannelProtocol.ReadableTo(0, 0, List.of()));
+      channel.tell(new ChannelProtocol.TailAdvanced(batch(0, "message"), 1));
+      TestConsumer consumer = new TestConsumer(world, "billing", 60_000);
+      channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
+      consumer.expectSubscribed();
+      consumer.ready(1);
+      var replaced =
+          new ReadReply.Stored(world.id.segmentPersistenceId(1), 1, 1, 1, () -> null, null);
+      channel.tell(nextRead(partition).wrap().apply(replaced));
+      assertThat(nextRead(partition).offset()).isZero();
+    }
+  }
+
   /** At the end of a shutdown, streams can stop before the channel does. */
   @Test
   void aFailedReadIsNotLoggedDuringAShutdown() {
@@ -118,7 +138,7 @@ class BatchSourceTest {
       channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
-      var unreadable = new ReadReply.Stored(null, 1, 1, 1, () -> null, null);
+      var unreadable = new ReadReply.Stored(null, 1, 1, 1, () -> Segment.open(1, 0), null);
       channel.tell(nextRead(partition).wrap().apply(unreadable));
       PartitionProtocol.Read retry = nextRead(partition);
       world.shared.directory().drain();

@@ -2,8 +2,10 @@ package io.herald.broker.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentTimes;
 import java.util.List;
@@ -26,6 +28,15 @@ class LogExtentGapsTest {
                   ArchivedCopy.NONE),
               new Segment(5, 1000, 1010, 300, SegmentTimes.NONE, OffsetIndex.EMPTY),
               new Segment(6, 9000, 9002, 60, SegmentTimes.NONE, OffsetIndex.EMPTY)));
+
+  @Test
+  void compactionLeavesGapsInAndBetweenSegments() {
+    var restored = new Restores(1, OffsetRanges.of(1100, 9000));
+    assertThat(extent.compactedAway(0, 9002, restored)).isEqualTo(997 + 90);
+    assertThat(extent.compactedAway(1000, 1010, restored)).isZero();
+    assertThat(List.of(999L, 1010L)).allMatch(extent::isInGap);
+    assertThat(List.of(-1L, 1000L, 9001L)).noneMatch(extent::isInGap);
+  }
 
   @Test
   void onlyStoredMessagesAreCounted() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.redrive.FinishDeadLetters;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel.Destination;
@@ -12,6 +13,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.DeleteChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.DescribeUndo;
@@ -60,7 +62,7 @@ class AgingTest {
   @BeforeEach
   void start(@TempDir Path directory) {
     clock = new SimulatedClock();
-    world = PartitionWorld.embedded(directory, "orders", new Limits(1 << 20, 1, AGE, 0));
+    world = PartitionWorld.embedded(directory, "orders", new Limits(1 << 20, 1 << 20, AGE, 0));
   }
 
   @AfterEach
@@ -248,12 +250,16 @@ class AgingTest {
       case SEEK_TO_END -> seek(end(), Direction.FORWARD);
       case DELETE_CHANNEL -> world.apply(new DeleteChannel(C));
       case SKIP -> {
-        SettingValues skip = SettingValues.of(Map.of("skip", "true"));
-        world.configure(new TopicConfig(SettingValues.NONE, Map.of(C, skip)));
-        Await.until("all is skipped", () -> world.stats("c").value(Count.DEPTH), n -> n == 0);
-        world.configure(TopicConfig.NONE);
+        skip(true);
+        skip(false);
       }
     }
+  }
+
+  private void skip(boolean isOn) {
+    Await.until("all is skipped", () -> isOn || world.stats("c").value(Count.DEPTH) == 0);
+    SettingValues skip = SettingValues.of(Map.of("skip", String.valueOf(isOn)));
+    world.configure(new TopicConfig(SettingValues.NONE, Map.of(C, skip)));
   }
 
   private long end() {
@@ -281,6 +287,41 @@ class AgingTest {
     clean();
     seek(0, Direction.BACKWARD);
     assertThat(consumer().consume(1)).containsExactly("held");
+  }
+
+  @Test
+  void aBacklogThatIsSkippedWhenItsTopicIsUnpausedCanBeReplayed() {
+    world.start(true, "c");
+    world.publish("held");
+    restartAfter(AGE.multipliedBy(2));
+    skip(true);
+    world.apply(new PauseTopic(false));
+    skip(false);
+    restartAfter(DAY);
+    awaitSealed();
+    clean();
+    seek(0, Direction.BACKWARD);
+    assertThat(consumer().consume(1)).containsExactly("held");
+  }
+
+  /** This is how a redrive finishes dead letters. */
+  @Test
+  void aChannelWithoutConsumersPassesTheGapsOfARewind() {
+    world.start(false, "c");
+    world.publish("kept", "finished", "kept", "finished");
+    TestConsumer consumer = consumer();
+    long first = consumer.next().offset();
+    consumer.finish(consumer.next());
+    consumer.next();
+    consumer.finish(consumer.next());
+    Await.until("two are left", () -> world.stats("c").value(Count.IN_FLIGHT), n -> n == 2);
+    restartAfter(AGE);
+    awaitStored(2);
+
+    make(Mistake.EMPTY_CHANNEL);
+    seek(0, Direction.BACKWARD);
+    world.apply(new FinishDeadLetters(0, C, List.of(first, first + 2)));
+    Await.until("nothing is left", () -> world.stats("c").value(Count.DEPTH), n -> n == 0);
   }
 
   @Test

@@ -44,6 +44,8 @@ class TailCacheTest {
     assertThat(cache.find(35, 0)).isEmpty();
     assertThat(cache.find(12, 10 * KB)).as("not beyond a gap").containsExactly(first, second);
     assertThat(cache.find(12, 9 * KB)).as("not more bytes than asked for").containsExactly(first);
+    cache.dropBelow(15);
+    assertThat(cache.firstOffset(99)).isEqualTo(15);
   }
 
   @Test

@@ -87,6 +87,7 @@ class MessageSerializabilityTest {
           "TopicProtocol$Subscribe",
           "PartitionProtocol$ChannelDeserted",
           "PartitionProtocol$ChannelInUse",
+          "PartitionProtocol$KeepDiscarded",
           "TopicPartition$ChannelStopped",
           "DiskKeeper$DiskLow",
           "DiskKeeper$DiskChecked",
