@@ -80,7 +80,7 @@ class EventLoopsTest {
     isFree.countDown();
     var last = new AtomicReference<Double>();
     Await.until(
-        "the time stands still",
+        "the busy time stops growing",
         () -> {
           Double now = time.seconds();
           return counter.get() == 1 && now.equals(last.getAndSet(now));
