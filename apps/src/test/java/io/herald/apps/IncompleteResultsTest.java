@@ -82,7 +82,7 @@ class IncompleteResultsTest {
       /connections?cluster=true     | connections
       /view/connections             | connections
       /audit?cluster=true           | /topic/create
-      /view/audit                   | created orders
+      /view/audit?filter=orders     | created orders
       /view/publishers?topic=orders | connected
       """);
 
