@@ -72,7 +72,8 @@ final class StalledDiskTest {
   }
 
   private static CompletableFuture<Done> writeCursor(RawStore store, long sequenceNr) {
-    LogRecord event = RawStore.record(sequenceNr, 0, new byte[10]);
+    // A small batch may go to the mapped commit file, whose writes are not timed.
+    LogRecord event = RawStore.record(sequenceNr, 0, new byte[5_000]);
     return store
         .store()
         .write(new LogRecord.Batch("cursor", List.of(List.of(event))), Durability.PROCESS);
