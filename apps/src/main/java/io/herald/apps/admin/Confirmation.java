@@ -46,7 +46,7 @@ public final class Confirmation {
     String before = warning.isEmpty() ? "" : warning + (terminal == null ? "; " : "\n");
     if (terminal == null) {
       throw new ParameterException(
-          spec.commandLine(), before + spec.name() + " needs --yes without a terminal");
+          spec.commandLine(), before + action + " needs --yes without a terminal");
     }
     String prompt =
         "%s%s %s? Type its name, %s: ".formatted(before, action, subject, subject.name());

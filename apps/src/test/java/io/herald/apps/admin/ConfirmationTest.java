@@ -19,7 +19,7 @@ import picocli.CommandLine.ParameterException;
 class ConfirmationTest {
   private static final Subject CHANNEL = new Subject("orders", "archive");
 
-  private final CommandSpec spec = new CommandLine(new Any()).getCommandSpec().name("empty");
+  private final CommandSpec spec = new CommandLine(new Any()).getCommandSpec();
   private final List<String> prompts = new ArrayList<>();
 
   @Command
