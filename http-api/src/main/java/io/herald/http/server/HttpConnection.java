@@ -371,7 +371,7 @@ public final class HttpConnection {
   /** Records a rejected request. The topic and the user agent may be empty. */
   void rejected(String topic, String agent, String request, HttpError error) {
     if (error.bareCode().equals("CONFIRMATION_REQUIRED")) {
-      return; // this is how the commands and the console get the question that they ask
+      return; // routine: the commands and the console get their warning this way
     }
     Reason reason =
         switch (error.status()) {
