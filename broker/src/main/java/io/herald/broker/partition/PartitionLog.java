@@ -283,7 +283,7 @@ final class PartitionLog {
 
   private void summarize(ManifestState state) {
     latest = state;
-    // Otherwise, a replay could deliver deleted messages, which a redelivery would then not find.
+    // Deleted messages must leave the cache too, or a replay would deliver them from there.
     state.replaced().stream()
         .filter(each -> !each.isOpen())
         .forEach(each -> cache.dropBelow(each.endOffset()));

@@ -77,7 +77,6 @@ public final class CertificateFiles<T> {
 
   /** Reloads the files if they have changed. */
   synchronized void check() {
-
     List<byte[]> now = contents();
     if (!Arrays.deepEquals(now.toArray(), seen.toArray())) {
       seen = now;

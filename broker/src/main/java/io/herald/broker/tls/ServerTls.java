@@ -74,7 +74,6 @@ public final class ServerTls implements AutoCloseable {
 
   @Override
   public void close() {
-
     handshakes.shutdownNow();
   }
 

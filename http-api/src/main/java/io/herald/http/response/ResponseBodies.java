@@ -495,7 +495,8 @@ public final class ResponseBodies {
 
     /** Adds the warnings of another node. */
     public Config plus(Config other) {
-      return new Config(topic, channel, settings, union(warnings, other.warnings), discards);
+      return new Config(
+          topic, channel, settings, union(warnings, other.warnings), discards.or(other::discards));
     }
 
     /** The response to a dry run of a change that would discard this. */
@@ -537,7 +538,10 @@ public final class ResponseBodies {
     /** Adds the changes that another node made. */
     public Declared plus(Declared other) {
       return new Declared(
-          topic, union(changes, other.changes), union(warnings, other.warnings), discards);
+          topic,
+          union(changes, other.changes),
+          union(warnings, other.warnings),
+          discards.or(other::discards));
     }
   }
 
