@@ -36,7 +36,8 @@ public final class WorkDirectory {
     return Path.of("target").toAbsolutePath();
   }
 
-  private static Path base() throws IOException {
+  /** The directory itself, which is created if necessary. */
+  public static Path base() throws IOException {
     return Files.createDirectories(target().resolve("nodes"));
   }
 }

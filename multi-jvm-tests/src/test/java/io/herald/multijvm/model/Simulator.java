@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -52,11 +53,7 @@ final class Simulator {
 
   public static void main(String[] jobs) throws Exception {
     Determinism.install();
-    Path memory = Path.of("/dev/shm");
-    Path directory =
-        Files.isWritable(memory)
-            ? Files.createTempDirectory(memory, "herald-")
-            : WorkDirectory.create();
+    Path directory = createDirectory();
     Simulator simulator = new Simulator(directory);
     simulator.captureLog();
     boolean hasPassed = true;
@@ -69,6 +66,13 @@ final class Simulator {
     }
     System.out.println("steps: " + simulator.tally + "\nsituations: " + simulator.situations);
     System.exit(hasPassed ? 0 : 1);
+  }
+
+  /** The path is equally long in every run: errors contain it, and their lengths are traced. */
+  private static Path createDirectory() throws IOException {
+    Path memory = Path.of("/dev/shm");
+    Path parent = Files.isWritable(memory) ? memory : WorkDirectory.base();
+    return Files.createDirectory(parent.resolve("herald-" + UUID.randomUUID()));
   }
 
   private void captureLog() {
