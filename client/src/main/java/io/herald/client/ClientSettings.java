@@ -189,8 +189,12 @@ public final class ClientSettings {
   /** The time after which an unacknowledged message is redelivered; 0 = the broker's default. */
   public static final Setting<Duration> MSG_TIMEOUT = duration("msg_timeout", "0", "0", "24h");
 
-  /** The secret for brokers that use an auth server; empty = none. */
-  public static final Setting<String> AUTH_SECRET = text("auth_secret", "");
+  /**
+   * The token, or the secret for brokers that use an auth server; empty = none. As a Herald
+   * extension, {@code @FILE} reads it from a file for each connection and lookup.
+   */
+  public static final Setting<Secret> AUTH_SECRET =
+      add("auth_secret", Secret.NONE, "a text or @FILE", Secret::parse, value -> true);
 
   /** Herald extension: the number of threads that run a consumer's handler. */
   public static final Setting<Integer> HANDLER_THREADS = whole("handler_threads", 1, 1, 10_000);
@@ -313,6 +317,8 @@ public final class ClientSettings {
     private T parse(String text) {
       try {
         return parser.apply(text);
+      } catch (Secret.FileException e) {
+        throw new IllegalArgumentException(name + ": " + e.getMessage(), e);
       } catch (IllegalArgumentException | ArithmeticException e) {
         throw rejected(text);
       }

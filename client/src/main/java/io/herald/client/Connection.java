@@ -309,7 +309,7 @@ final class Connection implements AutoCloseable {
 
   private void authenticate(JsonNode granted) throws IOException {
     if (granted.path("auth_required").asBoolean()) {
-      String secret = settings.value(AUTH_SECRET);
+      String secret = settings.value(AUTH_SECRET).value();
       if (secret.isEmpty()) {
         throw new IOException("the broker requires AUTH, but auth_secret is not set");
       }

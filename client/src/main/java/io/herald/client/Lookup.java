@@ -205,8 +205,9 @@ public final class Lookup {
     http.setConnectTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
     http.setReadTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
     http.setRequestProperty("Accept", "application/vnd.nsq; version=1.0");
-    if (!settings.value(AUTH_SECRET).isEmpty()) {
-      http.setRequestProperty("Authorization", "Bearer " + settings.value(AUTH_SECRET));
+    String secret = settings.value(AUTH_SECRET).value();
+    if (secret.lines().count() == 1) { // the JDK would quote any other in an exception
+      http.setRequestProperty("Authorization", "Bearer " + secret.strip());
     }
     http.setDoOutput(body.isPresent());
     if (body.isPresent() && body.get().length > 0) {

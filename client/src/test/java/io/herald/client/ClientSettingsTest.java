@@ -43,7 +43,6 @@ class ClientSettingsTest {
     "output_buffer_timeout, PT0.25S, 0, soon",
     "max_in_flight, 16, 0, -1",
     "msg_timeout, PT0S, 5s, ",
-    "auth_secret, '', s3cret, ",
   })
   void namesDefaultsAndRangesMatchGoNsq(
       String name, String fallback, String valid, String invalid) {

@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.client.Secret;
 import io.herald.client.TlsFiles;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.http.UrlDialer;
@@ -66,13 +67,13 @@ final class NodeClient {
 
   private final List<Server> nodes;
   private final Optional<SSLContext> tls;
-  private final Optional<String> token;
+  private final Secret token;
   private int current; // the index of the node that was reached last
   private boolean hasConnected;
   private boolean hasWaitedForLimit;
 
   /** Creates a client; {@code tls} must be present if any node uses HTTPS. */
-  NodeClient(List<Server> nodes, Optional<SSLContext> tls, Optional<String> token) {
+  NodeClient(List<Server> nodes, Optional<SSLContext> tls, Secret token) {
     this.nodes = nodes;
     this.tls = tls;
     this.token = token;
@@ -270,7 +271,9 @@ final class NodeClient {
     request.setConnectTimeout((int) TIMEOUT.toMillis());
     request.setReadTimeout((int) timeout.toMillis());
     request.setInstanceFollowRedirects(false);
-    token.ifPresent(secret -> request.setRequestProperty("Authorization", "Bearer " + secret));
+    if (!token.isEmpty()) {
+      request.setRequestProperty("Authorization", "Bearer " + token.value());
+    }
     if (method.equals("POST")) {
       request.setRequestProperty("Content-Type", "application/octet-stream");
       request.setDoOutput(true);

@@ -9,6 +9,7 @@ import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
+import io.herald.client.Secret;
 import io.herald.common.http.UrlDialer;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.StatsReading;
@@ -103,6 +104,8 @@ public final class NsqStatCommand extends Tool {
       defaultValue = "5s",
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration requestTimeout;
+
+  private final ServerOptions environment = new ServerOptions();
 
   public NsqStatCommand(Console console) {
     super(console);
@@ -210,7 +213,7 @@ public final class NsqStatCommand extends Tool {
     ClientSettings settings =
         ClientSettings.DEFAULTS
             .with(ClientSettings.LOOKUPD_POLL_TIMEOUT, requestTimeout)
-            .with(ClientSettings.AUTH_SECRET, token().orElse(""));
+            .with(ClientSettings.AUTH_SECRET, token());
     Collection<String> found = new TreeSet<>();
     for (String lookup : lookups) {
       try {
@@ -236,15 +239,17 @@ public final class NsqStatCommand extends Tool {
   private JsonNode read(HttpURLConnection http) throws IOException {
     http.setConnectTimeout((int) connectTimeout.toMillis());
     http.setReadTimeout((int) requestTimeout.toMillis());
-    token().ifPresent(token -> http.setRequestProperty("Authorization", "Bearer " + token));
+    if (!token().isEmpty()) {
+      http.setRequestProperty("Authorization", "Bearer " + token().value());
+    }
     try (InputStream answer = http.getInputStream()) {
       return JSON.readTree(answer);
     }
   }
 
   /** The token from the environment, because the original has no flag for one. */
-  private static Optional<String> token() {
-    return new ServerOptions().token();
+  private Secret token() {
+    return environment.token();
   }
 
   /** Adds the address, which the JDK omits when a connection is refused. */

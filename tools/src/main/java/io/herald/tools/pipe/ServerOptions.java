@@ -3,6 +3,7 @@ package io.herald.tools.pipe;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
+import io.herald.client.Secret;
 import io.herald.protocol.name.ServerAddress;
 import java.nio.file.Path;
 import java.util.List;
@@ -114,6 +115,7 @@ public final class ServerOptions {
 
   private final Map<String, String> environment;
   private Flags outer = new Flags();
+  private Secret token; // null until it is needed
 
   public ServerOptions() {
     this(System.getenv());
@@ -126,6 +128,7 @@ public final class ServerOptions {
   /** Uses the flags of an enclosing command as defaults. */
   public void inherit(ServerOptions command) {
     outer = command.flags;
+    token = null;
   }
 
   private <T> Optional<T> flag(Function<Flags, T> field) {
@@ -163,27 +166,34 @@ public final class ServerOptions {
     return new Server(HostPort.parse(host + ":" + port), isTls);
   }
 
-  /** The access token, which is also the secret for NSQ's AUTH. */
-  public Optional<String> token() {
-    Optional<String> token =
-        token(flags.token, flags.tokenFile)
-            .or(() -> token(outer.token, outer.tokenFile))
-            .or(() -> variable("HERALD_TOKEN"))
-            .or(() -> variable("HERALD_TOKEN_FILE").map(file -> read("HERALD_TOKEN_FILE", file)));
-    require(
-        token.stream().allMatch(secret -> secret.matches("[!-~]+")),
-        "the token must be printable ASCII without spaces");
+  /** The access token, which is also the secret for NSQ's AUTH; it may be {@link Secret#NONE}. */
+  public Secret token() {
+    if (token == null) { // a file such as /dev/stdin can be read only once
+      token =
+          token(flags.token, flags.tokenFile)
+              .or(() -> token(outer.token, outer.tokenFile))
+              .or(() -> variable("HERALD_TOKEN").map(Secret::of))
+              .or(() -> variable("HERALD_TOKEN_FILE").map(file -> read("HERALD_TOKEN_FILE", file)))
+              .map(
+                  secret ->
+                      secret.requiring(
+                          text -> text.matches("[!-~]+"),
+                          "the token must be printable ASCII without spaces"))
+              .orElse(Secret.NONE);
+    }
     return token;
   }
 
-  private static Optional<String> token(String text, String file) {
+  private static Optional<Secret> token(String text, String file) {
     require(text == null || file == null, "--token and --token-file are mutually exclusive");
-    return Optional.ofNullable(file == null ? text : read("--token-file", file));
+    return file == null
+        ? Optional.ofNullable(text).map(Secret::of)
+        : Optional.of(read("--token-file", file));
   }
 
-  private static String read(String source, String file) {
+  private static Secret read(String source, String file) {
     try {
-      return PartOptions.secret("@" + file);
+      return Secret.inFile(Path.of(file));
     } catch (IllegalArgumentException unreadable) {
       throw new IllegalArgumentException(source + ": " + unreadable.getMessage(), unreadable);
     }
@@ -208,7 +218,7 @@ public final class ServerOptions {
 
   /** Adds the token and TLS to the settings of a producer or consumer. */
   public ClientSettings applyTo(ClientSettings settings) {
-    ClientSettings all = settings.with(ClientSettings.AUTH_SECRET, token().orElse(""));
+    ClientSettings all = settings.with(ClientSettings.AUTH_SECRET, token());
     if (servers().stream().noneMatch(Server::isTls)) {
       return all;
     }

@@ -7,7 +7,6 @@ import io.herald.client.Consumer;
 import io.herald.client.Lookup;
 import io.herald.client.Producer;
 import io.herald.tools.pipe.HostPort;
-import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.ServerOptions;
 import java.io.IOException;
 import java.time.Duration;
@@ -156,8 +155,7 @@ public final class BrokerOptions {
       int comma = option.indexOf(',');
       String name = comma < 0 ? option : option.substring(0, comma);
       String value = comma < 0 ? "true" : option.substring(comma + 1);
-      changed =
-          changed.with(name, name.matches("auth[_-]secret") ? PartOptions.secret(value) : value);
+      changed = changed.with(name, value);
     }
     return changed;
   }

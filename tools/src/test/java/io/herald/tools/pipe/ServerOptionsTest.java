@@ -52,7 +52,7 @@ class ServerOptionsTest {
     assertThat(client.value(ClientSettings.TLS_V1)).isTrue();
     assertThat(client.value(ClientSettings.TLS_ROOT_CA_FILE)).contains(Path.of("ca"));
     assertThat(client.value(ClientSettings.TLS_CERT)).contains(Path.of("cert"));
-    assertThat(client.value(ClientSettings.AUTH_SECRET)).isEqualTo("x");
+    assertThat(client.value(ClientSettings.AUTH_SECRET).value()).isEqualTo("x");
   }
 
   @Test
@@ -60,11 +60,11 @@ class ServerOptionsTest {
     Map<String, String> environment = Map.of("HERALD_SERVER", "a, b:1", "HERALD_TOKEN", "x");
     assertThat(urls(parse(Map.of()))).containsExactly("http://127.0.0.1:4151");
     assertThat(urls(parse(environment))).containsExactly("http://a:4151", "http://b:1");
-    assertThat(parse(environment).token()).contains("x");
+    assertThat(parse(environment).token().value()).isEqualTo("x");
 
     ServerOptions part = parse(environment, "--token=own");
     part.inherit(parse(environment, "-s", "c", "--tls", "--token=outer"));
     assertThat(urls(part)).containsExactly("https://c:4152");
-    assertThat(part.token()).contains("own");
+    assertThat(part.token().value()).isEqualTo("own");
   }
 }

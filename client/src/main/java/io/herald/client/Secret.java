@@ -1,0 +1,135 @@
+package io.herald.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.common.file.FileStatus;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A token or password. One from a file is read again for each use, so it can be rotated without a
+ * restart. While the file is missing, empty or invalid, the previous value stays in effect.
+ * Thread-safe.
+ */
+public final class Secret {
+  /** No secret; its value is the empty string. */
+  public static final Secret NONE = of("");
+
+  private static final int FILE_BYTES_MAX = 1 << 20;
+
+  private final Path file; // null if the value is fixed
+  private final Predicate<String> isValid;
+  private String value; // guarded by this
+  private boolean isStale; // guarded by this
+
+  /** A secret's file cannot be used. The message names the file, and never its contents. */
+  static final class FileException extends IllegalArgumentException {
+    private static final long serialVersionUID = 1L;
+
+    FileException(String problem, IOException cause) {
+      super(problem, cause);
+    }
+  }
+
+  private Secret(Path file, String value, Predicate<String> isValid) {
+    this.file = file;
+    this.value = value;
+    this.isValid = isValid;
+  }
+
+  /** A secret that never changes. */
+  public static Secret of(String value) {
+    return new Secret(null, value, any -> true);
+  }
+
+  /**
+   * The contents of a file, without surrounding white space.
+   *
+   * @throws IllegalArgumentException if the file is unreadable, empty or larger than 1 MiB
+   */
+  public static Secret inFile(Path file) {
+    return new Secret(file, read(file), any -> true);
+  }
+
+  /**
+   * The text itself or, for {@code @FILE}, the secret {@linkplain #inFile in that file}.
+   *
+   * @throws IllegalArgumentException if the file is unusable
+   */
+  public static Secret parse(String text) {
+    return text.startsWith("@") ? inFile(Path.of(text.substring(1))) : of(text);
+  }
+
+  /**
+   * A copy that only takes values that pass a check.
+   *
+   * @throws IllegalArgumentException with the message {@code problem}, if the current value fails
+   */
+  public synchronized Secret requiring(Predicate<String> check, String problem) {
+    if (!check.test(value)) {
+      throw new IllegalArgumentException(problem);
+    }
+    return new Secret(file, value, isValid.and(check));
+  }
+
+  /** Whether there is no secret. */
+  public synchronized boolean isEmpty() {
+    return value.isEmpty();
+  }
+
+  /** Whether the value comes from a file, and can therefore change. */
+  public boolean isInFile() {
+    return file != null;
+  }
+
+  /** The current value. This reads the file, if there is one. */
+  public synchronized String value() {
+    try {
+      // A pipe, such as that of <(command), can be read only once.
+      if (file != null && FileStatus.isRegularFile(file)) {
+        String text = read(file);
+        if (!isValid.test(text)) {
+          throw new FileException(file + " has an invalid value", null);
+        }
+        value = text;
+        isStale = false;
+      }
+    } catch (IOException | FileException unusable) {
+      if (!isStale) { // no logger is created before, because that slows down short commands
+        Logger log = LoggerFactory.getLogger(Secret.class);
+        log.warn("{}; using the previous secret", unusable.getMessage());
+      }
+      isStale = true;
+    }
+    return value;
+  }
+
+  private static String read(Path file) {
+    byte[] bytes;
+    try (InputStream in = Files.newInputStream(file)) {
+      bytes = in.readNBytes(FILE_BYTES_MAX + 1);
+    } catch (IOException unreadable) {
+      throw new FileException(
+          "cannot read %s (%s)".formatted(file, unreadable.getClass().getSimpleName()), unreadable);
+    }
+    String text = new String(bytes, UTF_8).strip();
+    if (text.isEmpty() || bytes.length > FILE_BYTES_MAX) {
+      throw new FileException(file + (text.isEmpty() ? " is empty" : " is too large"), null);
+    }
+    return text;
+  }
+
+  /** Never includes the value. */
+  @Override
+  public String toString() {
+    if (file != null) {
+      return "@" + file;
+    }
+    return isEmpty() ? "" : "...";
+  }
+}
