@@ -459,7 +459,7 @@ class EveryPortAccessTest {
       Files.write(FILES.get(1), callers);
       Files.writeString(FILES.get(2), "broken");
       Await.until("status warns", () -> herald(status), text -> text.contains("cannot load"));
-      Files.writeString(FILES.get(2), "# a comment\n" + String.join("\n", callers));
+      Files.writeString(FILES.get(2), "# a comment\n" + String.join("\n", callers) + "\n");
       Await.until("the files agree", () -> herald(status), text -> !text.contains("--auth"));
     }
   }

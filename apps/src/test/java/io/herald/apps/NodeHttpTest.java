@@ -341,7 +341,7 @@ class NodeHttpTest {
 
   @Test
   void aCertificateIdentifiesItsCallerOnEveryPort() throws Exception {
-    write("ops cn:ops read\napp cn:app publish orders");
+    write("ops cn:ops read *\napp cn:app publish orders");
     RunningNode node =
         start(
             "--tls-client-auth-policy=require-verify",

@@ -34,7 +34,7 @@ class TokenCommandTest {
     String token = lines.get(1).strip();
     assertThat(token).matches("herald_[\\w-]{43}");
     assertThat(lines.get(3)).matches("  orders-app sha256:\\p{XDigit}{64} publish,read orders o.*");
-    Path file = Files.writeString(directory.resolve("auth"), lines.get(3).strip());
+    Path file = Files.writeString(directory.resolve("auth"), lines.get(3) + "\n");
     Caller caller = callerOf(file, token);
     assertThat(caller.may(Role.READ)).isTrue();
     assertThat(caller.may(Role.ADMIN)).isFalse();
@@ -54,12 +54,13 @@ class TokenCommandTest {
     assertThat(Files.readAllLines(file)).hasSize(3).first().isEqualTo("# ours");
     assertThat(callerOf(file, tokens.get(0)).name()).isEqualTo("a");
     assertThat(callerOf(file, tokens.get(1)).name()).isEqualTo("b");
+    assertThat(Files.readString(file)).endsWith(" read *\n");
     assertThat(Files.readString(file)).doesNotContain(tokens);
   }
 
   @Test
   void aTokenIsRevokedByItsIdAndACallerByItsName() throws Exception {
-    Path file = Files.writeString(directory.resolve("auth"), "# ours\napp cn:app read\n");
+    Path file = Files.writeString(directory.resolve("auth"), "# ours\napp cn:app read *\n");
     String flag = "--file=" + file;
     for (String name : List.of("a", "a", "a", "ab")) {
       assertThat(herald("token", name, "--roles=read", "--topics=x.*,y.*", flag)).isZero();
@@ -71,18 +72,50 @@ class TokenCommandTest {
     out.reset();
     assertThat(herald("token", "list", flag)).isZero();
     assertThat(out.toString(UTF_8))
-        .containsPattern("(?m)^app +cn:app +read +all$")
+        .containsPattern("(?m)^app +cn:app +read +\\*$")
         .containsPattern("(?m)^a +" + id + " +read +x\\.\\* y\\.\\*$");
     assertThat(herald("token", "revoke", id, flag)).isZero();
     assertThat(Files.readAllLines(file)).hasSize(5).noneMatch(line -> line.contains(id));
     assertThat(herald("token", "revoke", "a", flag)).isZero();
-    assertThat(Files.readAllLines(file)).hasSize(3).startsWith("# ours", "app cn:app read");
+    assertThat(Files.readAllLines(file)).hasSize(3).startsWith("# ours", "app cn:app read *");
     assertThat(callerOf(file, tokens.get(3)).name()).isEqualTo("ab");
     assertThat(herald("token", "revoke", "a", flag)).isOne();
 
     Files.writeString(file, "broken\n", StandardOpenOption.APPEND);
     assertThat(herald("token", "revoke", "ab", flag)).as("a node would ignore it").isOne();
     assertThat(err.toString(UTF_8)).contains("has no caller with", "line 4: needs a name");
+  }
+
+  @Test
+  void aLeakedTokenRevokesOnlyItselfAndIsNeverPrinted() throws Exception {
+    Path file = directory.resolve("auth");
+    String flag = "--file=" + file;
+    for (int i = 0; i < 3; i++) {
+      assertThat(herald("token", "a", "--roles=read", flag)).isZero();
+    }
+    List<String> tokens = out.toString(UTF_8).lines().toList();
+    Path leaked = Files.writeString(directory.resolve("leaked"), tokens.get(1) + "\n");
+
+    out.reset();
+    assertThat(herald("token", "revoke", tokens.get(0), flag)).isZero();
+    assertThat(herald("token", "revoke", "--token-file=" + leaked, flag)).isZero();
+    assertThat(herald("token", "revoke", tokens.get(0), flag)).isOne();
+    assertThat(Files.readAllLines(file))
+        .singleElement()
+        .asString()
+        .contains(BearerToken.hashText(tokens.get(2)));
+    assertThat(out.toString(UTF_8) + err.toString(UTF_8)).doesNotContain(tokens);
+  }
+
+  @Test
+  void aTruncatedLineIsNotCompleted() throws Exception {
+    String truncated = "app cn:app read .*";
+    Path file = Files.writeString(directory.resolve("auth"), truncated);
+
+    assertThat(herald("token", "a", "--roles=read", "--file=" + file)).isOne();
+    assertThat(err.toString(UTF_8)).contains("line 1: does not end with a newline");
+    assertThat(out.toString(UTF_8)).isEmpty();
+    assertThat(file).hasContent(truncated);
   }
 
   @Test
@@ -97,6 +130,7 @@ class TokenCommandTest {
         "--topics=x(");
     expectRejection("cannot be empty", "token", "a", "--roles=read", "--topics=a,");
     expectRejection("--roles", "token", "a");
+    expectRejection("--token-file", "token", "revoke", "--file=f");
     expectRejection("NAME", "token", "--roles=read");
   }
 

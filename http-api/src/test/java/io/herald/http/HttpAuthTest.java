@@ -278,7 +278,9 @@ class HttpAuthTest {
 
     assertThatThrownBy(() -> TestNode.start(callers.flags()).close())
         .hasMessage(
-            "--auth-file " + callers.file() + " line 1: needs a name, a credential and roles");
+            "--auth-file "
+                + callers.file()
+                + " line 1: needs a name, a credential, roles, and topic patterns or * for all topics");
   }
 
   private void client(long id, String topic) {

@@ -223,7 +223,7 @@ class HttpsTest {
     Callers callers =
         new Callers(directory)
             .line("orders cn:orders-app publish orders")
-            .line("ops \"dn:CN=Ops Team\" admin")
+            .line("ops \"dn:CN=Ops Team\" admin *")
             .write();
     String[] flags = tls.mutualFlags("--auth=certificate", "--auth-file=" + callers.file());
     try (TestNode node = TestNode.start(flags)) {
@@ -247,7 +247,7 @@ class HttpsTest {
   void aTokenDoesNotReplaceACertificate() {
     Tls tls = new Tls(directory, KeyKind.EC_P256);
     Callers callers =
-        new Callers(directory).token("ops", "admin").line("app cn:app publish").write();
+        new Callers(directory).token("ops", "admin").line("app cn:app publish *").write();
     String[] flags =
         tls.mutualFlags(
             "--tls-required=tcp-https", "--auth=certificate", "--auth-file=" + callers.file());

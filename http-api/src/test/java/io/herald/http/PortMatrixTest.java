@@ -67,7 +67,7 @@ class PortMatrixTest {
   @BeforeAll
   static void start() {
     tls = new Tls(directory, KeyKind.EC_P256);
-    callers = new Callers(directory).token("ops", "admin").line("app cn:app admin").write();
+    callers = new Callers(directory).token("ops", "admin").line("app cn:app admin *").write();
     nsqlookupd = TestLookup.start();
     anonymous = client(tls.authority.clientContext());
     untrusted =

@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
@@ -71,7 +72,7 @@ public final class TokenCommand implements Callable<Integer> {
       paramLabel = "REGEX",
       description =
           "Topics that the caller may use, as regular expressions that match the whole name,"
-              + " separated by commas or spaces. By default, all topics and the node itself.")
+              + " separated by commas or spaces. The default is *, which grants all topics and the node itself.")
   private List<String> topics = new ArrayList<>();
 
   @Option(
@@ -118,8 +119,7 @@ public final class TokenCommand implements Callable<Integer> {
 
   private record Row(String name, String id, String roles, String topics) {
     static Row of(CallerLine line) {
-      String topics = line.topics().isEmpty() ? "all" : String.join(" ", line.topics());
-      return new Row(line.name(), idOf(line), line.rolesText(), topics);
+      return new Row(line.name(), idOf(line), line.rolesText(), String.join(" ", line.topics()));
     }
   }
 
@@ -131,7 +131,7 @@ public final class TokenCommand implements Callable<Integer> {
         callers,
         "read",
         () -> {
-          List<Row> rows = parse(Files.readAllLines(callers)).stream().map(Row::of).toList();
+          List<Row> rows = parse(Files.readString(callers)).stream().map(Row::of).toList();
           (rows.isEmpty() ? List.of("no callers") : TextTable.of(rows).lines())
               .forEach(out::println);
         });
@@ -139,28 +139,52 @@ public final class TokenCommand implements Callable<Integer> {
 
   @Command(name = "revoke", description = "Remove all credentials of a caller, or a single one.")
   int revoke(
-      @Parameters(paramLabel = "NAME|ID", description = "A name or an ID from herald token list.")
+      @Parameters(
+              paramLabel = "NAME|ID|TOKEN",
+              arity = "0..1",
+              description = "A name or an ID from herald token list, or the token itself.")
           String caller,
+      @Option(
+              names = "--token-file",
+              paramLabel = "FILE",
+              description =
+                  "Read the token to revoke from this file, which keeps it out of the process list.")
+          Path leaked,
       @Option(names = "--file", required = true, paramLabel = "FILE", description = FILE)
           Path callers) {
+    if ((caller == null) == (leaked == null)) {
+      throw new ParameterException(
+          spec.subcommands().get("revoke"), "give either NAME, ID or TOKEN, or --token-file");
+    }
+    String wanted;
+    try {
+      wanted = leaked == null ? caller : Files.readString(leaked).strip();
+    } catch (IOException failure) {
+      return failed("read", leaked, failure);
+    }
     return onFile(
         callers,
         "write",
         () -> {
           List<CallerLine> revoked = new ArrayList<>();
-          edit(callers, lines -> revoked.addAll(remove(caller, lines)), READ, WRITE);
+          edit(callers, lines -> revoked.addAll(remove(wanted, lines)), READ, WRITE);
           revoked.forEach(line -> out.println("revoked " + line.name() + " (" + idOf(line) + ")"));
         });
   }
 
   private static List<CallerLine> remove(String caller, List<String> lines) {
+    String hash = BearerToken.hashText(caller);
     List<CallerLine> matching =
-        parse(lines).stream()
-            .filter(line -> line.name().equals(caller) || idOf(line).equals(caller))
+        parse(join(lines)).stream()
+            .filter(
+                line ->
+                    line.name().equals(caller)
+                        || idOf(line).equals(caller)
+                        || line.credential().equalsIgnoreCase(hash))
             .toList();
     if (matching.isEmpty()) {
       throw new IllegalArgumentException(
-          "has no caller with this name or ID; see herald token list");
+          "has no caller with this name, ID or token; see herald token list");
     }
     lines.removeIf(line -> !CallerLine.isBlank(line) && matching.contains(CallerLine.parse(line)));
     return matching;
@@ -175,33 +199,50 @@ public final class TokenCommand implements Callable<Integer> {
         : credential;
   }
 
-  private static List<CallerLine> parse(List<String> lines) {
+  private static List<CallerLine> parse(String text) {
     try {
-      return CallerList.parse(lines).lines();
+      return CallerList.parse(text).lines();
     } catch (CallerFileException invalid) {
       throw new IllegalArgumentException(invalid.getMessage(), invalid);
     }
   }
 
   /**
-   * Edits a file in place. A replacement file would have a different owner and mode, and a
-   * container that has mounted the file would keep seeing the old contents. Nodes never load a file
-   * while it is changing.
+   * Edits a file in place, and restores it if that fails, as on a full disk. A replacement file
+   * would have a different owner and mode, and a container that has mounted the file would keep
+   * seeing the old contents. Nodes never load a file while it is changing.
    */
   private static void edit(Path file, Consumer<List<String>> change, OpenOption... options)
       throws IOException {
     try (FileChannel channel = FileChannel.open(file, options)) {
       var unused = channel.lock(); // released when the channel closes
-      String text = new String(Channels.newInputStream(channel).readAllBytes(), UTF_8);
+      byte[] before = Channels.newInputStream(channel).readAllBytes();
+      String text = new String(before, UTF_8);
+      parse(text); // Writing would add the newline whose absence marks a truncated line.
       List<String> lines = new ArrayList<>(text.lines().toList());
       change.accept(lines);
-      parse(lines); // validates, because nodes would ignore an invalid file
-      ByteBuffer content = UTF_8.encode(lines.isEmpty() ? "" : String.join("\n", lines) + "\n");
-      while (content.hasRemaining()) {
-        channel.write(content, content.position());
+      try {
+        overwrite(channel, join(lines).getBytes(UTF_8));
+      } catch (IOException failure) {
+        overwrite(channel, before);
+        throw failure;
       }
-      channel.truncate(content.limit()).force(false);
     }
+  }
+
+  /** Covers the old content with blank lines, so that the file is valid before it is truncated. */
+  private static void overwrite(FileChannel channel, byte[] content) throws IOException {
+    byte[] padded = Arrays.copyOf(content, (int) Math.max(content.length, channel.size()));
+    Arrays.fill(padded, content.length, padded.length, (byte) '\n');
+    ByteBuffer rest = ByteBuffer.wrap(padded);
+    while (rest.hasRemaining()) {
+      channel.write(rest, rest.position());
+    }
+    channel.truncate(content.length).force(false);
+  }
+
+  private static String join(List<String> lines) {
+    return lines.isEmpty() ? "" : String.join("\n", lines) + "\n";
   }
 
   private interface FileAction {
@@ -213,10 +254,15 @@ public final class TokenCommand implements Callable<Integer> {
       action.run();
       return DONE;
     } catch (IOException failure) {
-      err.printf("herald: cannot %s %s (%s)%n", verb, path, failure.getClass().getSimpleName());
+      return failed(verb, path, failure);
     } catch (IllegalArgumentException wrong) {
       err.println("herald: " + path + " " + wrong.getMessage());
+      return FAILED;
     }
+  }
+
+  private int failed(String verb, Path path, IOException failure) {
+    err.printf("herald: cannot %s %s (%s)%n", verb, path, failure.getClass().getSimpleName());
     return FAILED;
   }
 }

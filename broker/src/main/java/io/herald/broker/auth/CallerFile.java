@@ -104,7 +104,7 @@ public final class CallerFile {
   private CallerList parse(byte[] content) throws CallerFileException {
     CallerList list;
     try {
-      list = CallerList.parse(new String(content, StandardCharsets.UTF_8).lines().toList());
+      list = CallerList.parse(new String(content, StandardCharsets.UTF_8));
     } catch (CallerFileException wrong) {
       throw unusable(wrong.getMessage());
     }

@@ -19,11 +19,12 @@ import java.util.stream.Stream;
  * starts with {@code #} begins a comment.
  *
  * <pre>
- * NAME  sha256:HASH | cn:COMMON-NAME | dn:DISTINGUISHED-NAME  ROLE[,ROLE...]  [TOPIC-REGEX ...]
+ * NAME  sha256:HASH | cn:COMMON-NAME | dn:DISTINGUISHED-NAME  ROLE[,ROLE...]  * | TOPIC-REGEX ...
  * </pre>
  *
  * @param credential the second field, with its prefix
- * @param topics regular expressions that match whole names; empty = all topics and the node itself
+ * @param topics regular expressions that match whole names, or only {@code *} for all topics and
+ *     the node itself
  */
 public record CallerLine(String name, String credential, List<Role> roles, List<String> topics) {
   static final String COMMON_NAME_PREFIX = "cn:";
@@ -33,7 +34,10 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   private static final Pattern FIELD =
       Pattern.compile("\\G\\s*(?:\"([^\"]*)\"|([^\\s\"]+))(?=\\s|$)");
   private static final Pattern NAME = Pattern.compile("[\\w.@:/-]{1,100}");
-  private static final int FIELDS_MIN = 3;
+  private static final int FIRST_TOPIC = 3;
+
+  /** Not a valid regular expression, so it cannot be mistaken for one. */
+  private static final String ALL_TOPICS = "*";
 
   /** Matches a comma between two topic patterns, but not one inside a pattern's {} or []. */
   private static final Pattern TOPIC_SEPARATOR = Pattern.compile("\\s*,(?!\\d*}|[^\\[]*])\\s*");
@@ -45,18 +49,20 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   /** Parses a line. The {@link IllegalArgumentException} for a bad one omits the credential. */
   public static CallerLine parse(String line) {
     List<String> fields = fields(line);
-    if (fields.size() < FIELDS_MIN) {
-      throw new IllegalArgumentException("needs a name, a credential and roles");
+    if (fields.size() <= FIRST_TOPIC) {
+      throw new IllegalArgumentException(
+          "needs a name, a credential, roles, and topic patterns or * for all topics");
     }
     return of(
-        fields.get(0), fields.get(1), fields.get(2), fields.subList(FIELDS_MIN, fields.size()));
+        fields.get(0), fields.get(1), fields.get(2), fields.subList(FIRST_TOPIC, fields.size()));
   }
 
   /**
    * Creates a valid line.
    *
    * @param roles a comma-separated list
-   * @param topics each is a regular expression, or several that are separated by commas
+   * @param topics each is a regular expression, or several that are separated by commas; none is
+   *     the same as {@code *}
    * @throws IllegalArgumentException naming the problem, but never the credential
    */
   public static CallerLine of(String name, String credential, String roles, List<String> topics) {
@@ -70,6 +76,13 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
     }
     List<String> patterns =
         topics.stream().flatMap(field -> Stream.of(TOPIC_SEPARATOR.split(field, -1))).toList();
+    if (patterns.isEmpty() || patterns.equals(List.of(ALL_TOPICS))) {
+      return new CallerLine(name, credential, roles(roles), List.of(ALL_TOPICS));
+    }
+    if (patterns.contains(ALL_TOPICS)) {
+      throw new IllegalArgumentException(
+          "* grants all topics, so it cannot be combined with patterns");
+    }
     patterns.forEach(CallerLine::compile);
     return new CallerLine(name, credential, roles(roles), patterns);
   }
@@ -118,11 +131,14 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   }
 
   Caller caller() {
-    var patterns = topics.stream().map(CallerLine::compile).toList();
-    Predicate<String> isAllowed =
-        topic -> patterns.isEmpty() || patterns.stream().anyMatch(each -> each.matches(topic));
+    boolean isLimited = !topics.contains(ALL_TOPICS);
+    Predicate<String> isAllowed = topic -> true;
+    if (isLimited) {
+      var patterns = topics.stream().map(CallerLine::compile).toList();
+      isAllowed = topic -> patterns.stream().anyMatch(each -> each.matches(topic));
+    }
     var permission = new Permission(Set.copyOf(roles), isAllowed, channel -> true);
-    return new Caller(name, List.of(permission), !patterns.isEmpty());
+    return new Caller(name, List.of(permission), isLimited);
   }
 
   public String rolesText() {

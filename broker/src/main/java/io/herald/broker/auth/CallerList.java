@@ -5,18 +5,27 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import javax.naming.ldap.Rdn;
 import javax.security.auth.x500.X500Principal;
 
-/** The callers listed in a file, indexed by credential. Immutable. */
+/**
+ * The callers listed in a file, indexed by credential. Immutable.
+ *
+ * <p>No prefix of a valid file grants more than the whole file: a line counts only with its
+ * newline, and never narrows what an earlier line grants.
+ */
 public final class CallerList {
   private record TokenEntry(byte[] hash, Caller caller) {}
 
   private final Map<Long, TokenEntry> byHash = new HashMap<>();
   private final Map<String, Caller> byCommonName = new HashMap<>();
   private final Map<String, Caller> byDistinguishedName = new HashMap<>();
+  private final Set<String> canonicalCommonNames = new HashSet<>();
 
   private final List<CallerLine> lines = new ArrayList<>();
   private long checksum;
@@ -24,7 +33,8 @@ public final class CallerList {
   private CallerList() {}
 
   /** Parses a file; the exception names the first invalid line. */
-  public static CallerList parse(List<String> lines) throws CallerFileException {
+  public static CallerList parse(String text) throws CallerFileException {
+    List<String> lines = text.lines().toList();
     CallerList list = new CallerList();
     for (int i = 0; i < lines.size(); i++) {
       if (!CallerLine.isBlank(lines.get(i))) {
@@ -34,6 +44,13 @@ public final class CallerList {
           throw new CallerFileException("line " + (i + 1) + ": " + wrong.getMessage());
         }
       }
+    }
+    if (!text.isEmpty()
+        && !text.endsWith("\n")
+        && !CallerLine.isBlank(lines.get(lines.size() - 1))) {
+      throw new CallerFileException(
+          "line %d: does not end with a newline, so the file may be truncated. If the line is complete, add one"
+              .formatted(lines.size()));
     }
     return list;
   }
@@ -85,14 +102,25 @@ public final class CallerList {
       throw new IllegalArgumentException("the subject is empty");
     } else if (credential.startsWith(CallerLine.COMMON_NAME_PREFIX)) {
       before = byCommonName.put(value, line.caller());
+      canonicalCommonNames.add(canonical(value));
     } else {
       before = byDistinguishedName.put(distinguishedName(value), line.caller());
+      if (CertificateSubject.commonName(new X500Principal(value))
+          .filter(name -> canonicalCommonNames.contains(canonical(name)))
+          .isPresent()) {
+        throw new IllegalArgumentException("must come before the cn: line with its common name");
+      }
     }
     if (before != null) {
       throw new IllegalArgumentException("an earlier line has the same token or subject");
     }
     lines.add(line);
     checksum += start(BearerToken.hash(line.toString()));
+  }
+
+  /** A common name as a {@code dn:} line compares it, ignoring letter case and extra spaces. */
+  private static String canonical(String commonName) {
+    return distinguishedName("CN=" + Rdn.escapeValue(commonName));
   }
 
   private static String distinguishedName(String text) {

@@ -59,7 +59,7 @@ class CallerFileTest {
         .containsExactly(
             "cannot use the changed callers file, keeping the previous callers: --auth-file "
                 + path
-                + " line 1: needs a name, a credential and roles");
+                + " line 1: needs a name, a credential, roles, and topic patterns or * for all topics");
 
     write("a", "second");
     look(file, 2);
@@ -81,7 +81,7 @@ class CallerFileTest {
 
   /** Removing the last line revokes the last token. */
   @ParameterizedTest
-  @ValueSource(strings = {"", "# no callers\n", "app cn:app read\n"})
+  @ValueSource(strings = {"", "# no callers\n", "app cn:app read *\n"})
   void aFileWithoutTokensRejectsAllCallers(String content) throws Exception {
     CallerFile file = write("a", "first");
 
@@ -117,7 +117,7 @@ class CallerFileTest {
     String line =
         CallerLine.of("a", BearerToken.hashText("t"), "publish", List.of("orders.*,x{1,2}", "[^,]"))
             .toString();
-    Files.writeString(path, line + " # no longer \"xxx");
+    Files.writeString(path, line + " # no longer \"xxx\n");
 
     Caller caller =
         CallerFile.read(path, AuthSettings.Auth.TOKEN).callers().ofToken("t").orElseThrow();
@@ -127,7 +127,7 @@ class CallerFileTest {
   }
 
   private CallerFile write(String name, String token) throws IOException, CallerFileException {
-    Files.writeString(path, name + " " + BearerToken.hashText(token) + " read\n");
+    Files.writeString(path, name + " " + BearerToken.hashText(token) + " read *\n");
     return CallerFile.read(path, AuthSettings.Auth.TOKEN);
   }
 

@@ -3,11 +3,18 @@ package io.herald.broker.auth;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 import javax.security.auth.x500.X500Principal;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Parsing the callers file, and looking up callers by credential. */
 class CallerListTest {
@@ -16,7 +23,7 @@ class CallerListTest {
 
   @Test
   void aTokenIsFoundByItsHash() throws CallerFileException {
-    CallerList list = list("# ours", "", "  orders-app   " + HASH + " publish");
+    CallerList list = list("# ours", "", "  orders-app   " + HASH + " publish *");
 
     assertThat(list.ofToken(TOKEN)).map(Caller::name).contains("orders-app");
     assertThat(list.ofToken(TOKEN + "x")).isEmpty();
@@ -39,9 +46,9 @@ class CallerListTest {
 
   @Test
   void administratorsHaveAllRolesAndPublishersCannotRead() throws CallerFileException {
-    Caller publisher = caller("p " + HASH + " publish");
-    Caller both = caller("b " + HASH + " Read,publish");
-    Caller admin = caller("a " + HASH + " admin");
+    Caller publisher = caller("p " + HASH + " publish *");
+    Caller both = caller("b " + HASH + " Read,publish *");
+    Caller admin = caller("a " + HASH + " admin *");
 
     assertThat(publisher.may(Role.PUBLISH)).isTrue();
     assertThat(publisher.may(Role.READ)).isFalse();
@@ -62,7 +69,7 @@ class CallerListTest {
     assertThat(limited.mayUse("orders-secret")).isFalse();
     assertThat(limited.mayUse("orders#ephemeral")).isFalse();
     assertThat(limited.mayUse("billing")).isFalse();
-    assertThat(caller("u " + HASH + " publish").mayUse("anything")).isTrue();
+    assertThat(caller("u " + HASH + " publish *").mayUse("anything")).isTrue();
   }
 
   @Test
@@ -75,7 +82,7 @@ class CallerListTest {
   @Test
   void subjectsAreFoundByCommonOrDistinguishedName() throws CallerFileException {
     CallerList list =
-        list("app cn:orders-app publish", "\"ops\" \"dn:cn=Ops Team, o=Acme Inc\" admin");
+        list("app cn:orders-app publish *", "\"ops\" \"dn:cn=Ops Team, o=Acme Inc\" admin *");
 
     assertThat(list.ofSubject(new X500Principal("CN=orders-app,OU=x,O=Other")))
         .map(Caller::name)
@@ -91,7 +98,7 @@ class CallerListTest {
   @Test
   void theLastOfSeveralCommonNamesCounts() throws CallerFileException {
     // RFC 2253 writes the last part of the certificate first.
-    CallerList list = list("app cn:inner publish");
+    CallerList list = list("app cn:inner publish *");
 
     assertThat(list.ofSubject(new X500Principal("CN=inner,CN=outer,O=Acme"))).isPresent();
     assertThat(list.ofSubject(new X500Principal("CN=outer,CN=inner,O=Acme"))).isEmpty();
@@ -101,16 +108,18 @@ class CallerListTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "a HASH|needs a name, a credential and roles",
-        "a b/c HASH|second field must start with sha256:, cn: or dn:",
-        "a! HASH read|the name may only contain",
-        "a HASH write|roles must be publish, consume, read or admin",
-        "a HASH read,|roles must be publish, consume, read or admin",
+        "a HASH read|topic patterns or * for all topics",
+        "a HASH read # *|topic patterns or * for all topics",
+        "a HASH read * x|cannot be combined",
+        "a b/c HASH read *|second field must start with sha256:, cn: or dn:",
+        "a! HASH read *|the name may only contain",
+        "a HASH write *|roles must be publish, consume, read or admin",
+        "a HASH read, *|roles must be publish, consume, read or admin",
         "a HASH read x(|invalid regular expression (missing closing )): x(",
-        "a HASHff read|64 hex digits",
-        "a sha256:zz read|64 hex digits",
-        "a cn: read|the subject is empty",
-        "a dn:no-name read|not a distinguished name",
+        "a HASHff read *|64 hex digits",
+        "a sha256:zz read *|64 hex digits",
+        "a cn: read *|the subject is empty",
+        "a dn:no-name read *|not a distinguished name",
         "a HASH \"read|a misplaced or unclosed double quote",
         "a HASH re\"ad\"|a misplaced or unclosed double quote"
       })
@@ -123,7 +132,7 @@ class CallerListTest {
 
   @Test
   void aTokenInPlaceOfItsHashIsNotLogged() {
-    for (String line : List.of("app TOKEN publish", "app sha256:TOKEN publish")) {
+    for (String line : List.of("app TOKEN publish *", "app sha256:TOKEN publish *")) {
       assertThatThrownBy(() -> list(line.replace("TOKEN", TOKEN)))
           .isInstanceOf(CallerFileException.class)
           .hasMessageNotContaining(TOKEN);
@@ -132,20 +141,72 @@ class CallerListTest {
 
   @Test
   void oneTokenBelongsToOneLine() {
-    assertThatThrownBy(() -> list("a " + HASH + " read", "b " + HASH + " admin"))
+    assertThatThrownBy(() -> list("a " + HASH + " read *", "b " + HASH + " admin *"))
         .hasMessage("line 2: an earlier line has the same token or subject");
   }
 
   @Test
   void aNameMayHaveSeveralTokensDuringRotation() throws CallerFileException {
-    CallerList list = list("a " + HASH + " read", "a " + BearerToken.hashText("new") + " read");
+    CallerList list = list("a " + HASH + " read *", "a " + BearerToken.hashText("new") + " read *");
 
     assertThat(list.ofToken("new")).map(Caller::name).contains("a");
     assertThat(list.ofToken(TOKEN)).map(Caller::name).contains("a");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"\n", "\r\n"})
+  void noPrefixOfAFileGrantsMoreThanTheWholeFile(String newline) throws CallerFileException {
+    String whole =
+        String.join(
+            newline,
+            "# ours",
+            "team " + HASH + " publish,read .*x orders-eu # \"the team",
+            "narrow \"dn:CN=app,O=Acme\" read a",
+            "wide cn:app admin *",
+            "other cn:app2 read,consume a|.*x",
+            "");
+    Set<String> granted = grants(CallerList.parse(whole));
+
+    int valid = 0;
+    for (int length = 0; length < whole.length(); length++) {
+      String prefix = whole.substring(0, length);
+      try {
+        assertThat(granted).as(prefix).containsAll(grants(CallerList.parse(prefix)));
+        valid++;
+      } catch (CallerFileException truncated) {
+        assertThat(prefix).doesNotEndWith("\n");
+      }
+    }
+    assertThat(valid).isGreaterThan(4);
+  }
+
+  /** Otherwise the certificate would get the wider grant from a file that ends in between. */
+  @Test
+  void aDistinguishedNameCannotNarrowAnEarlierCommonName() {
+    assertThatThrownBy(() -> list("wide cn:App admin *", "narrow dn:CN=app,O=Acme read a"))
+        .hasMessage("line 2: must come before the cn: line with its common name");
+  }
+
+  private static Set<String> grants(CallerList list) {
+    Map<String, Optional<Caller>> callers = new HashMap<>(Map.of(TOKEN, list.ofToken(TOKEN)));
+    for (String subject : List.of("CN=app,O=Acme", "CN=app", "CN=app2", "CN=a")) {
+      callers.put(subject, list.ofSubject(new X500Principal(subject)));
+    }
+    Set<String> grants = new HashSet<>();
+    callers.forEach(
+        (who, caller) -> {
+          for (Role role : Role.values()) {
+            Stream.of("a", "x", "orders", "orders-eu", "payments")
+                .filter(topic -> caller.isPresent() && caller.get().may(role, topic, "c"))
+                .forEach(topic -> grants.add(who + " " + role + " " + topic));
+          }
+          caller.filter(it -> !it.isLimited()).ifPresent(it -> grants.add(who + " node"));
+        });
+    return grants;
+  }
+
   private static CallerList list(String... lines) throws CallerFileException {
-    return CallerList.parse(List.of(lines));
+    return CallerList.parse(String.join("\n", lines) + "\n");
   }
 
   private static Caller caller(String line) throws CallerFileException {

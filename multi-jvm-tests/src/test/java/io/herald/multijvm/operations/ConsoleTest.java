@@ -799,7 +799,7 @@ class ConsoleTest {
     Path callers = directory.resolve("callers");
     Files.writeString(
         callers,
-        "guest %s read\nteam %s read team.*\napp %s publish\n"
+        "guest %s read *\nteam %s read team.*\napp %s publish *\n"
             .formatted(Stream.of(token, limited, publisher).map(BearerToken::hashText).toArray()));
     LaunchOptions options =
         LaunchOptions.defaults()

@@ -56,7 +56,7 @@ class KubernetesTest {
     plane.start();
     Files.writeString(
         plane.files().resolve("callers"),
-        "admin %s admin\nreader %s read\n"
+        "admin %s admin *\nreader %s read *\n"
             .formatted(BearerToken.hashText(admin), BearerToken.hashText(reader)));
     plane.run(
         "kubectl create secret generic tokens --from-file=@callers --from-literal=admin-token=%s --from-literal=metrics-token=%s"
