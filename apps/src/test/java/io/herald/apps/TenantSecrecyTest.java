@@ -132,6 +132,7 @@ class TenantSecrecyTest {
         }
       }
     }
+    assertThat(send(tenant, ports.http(), "GET", "/topics", "")).contains("\"shop\"");
     search(ports.http(), "GET", "/stats?format=json");
     search(ports.http(), "POST", "/pub?topic=shop-new");
     Endpoint console = ports.console().orElseThrow();

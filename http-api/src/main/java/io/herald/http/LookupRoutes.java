@@ -55,7 +55,7 @@ public final class LookupRoutes extends RouteTable {
     this.lookup = lookup;
     describedBy(ApiDescription.LOOKUP);
     addNow("GET", "/info", READ_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
-    addNow("GET", "/topics", READ_NODE, any -> Map.of("topics", lookup.topics()));
+    addNow("GET", "/topics", KNOWN, this::topics);
     addNow("GET", "/channels", READ_TOPIC, this::channels);
     add("GET", "/lookup", FIND_TOPIC, this::find);
     addNow("GET", "/nodes", KNOWN, this::nodes);
@@ -104,6 +104,12 @@ public final class LookupRoutes extends RouteTable {
     Address self =
         Address.of(exchange.request().getHeader("host").map(HttpHeader::value).orElse(""));
     return new Lookupds(self, List.of(self));
+  }
+
+  /** Lists the topics that the caller may look up, so that a consumer can find new ones. */
+  private Object topics(Exchange exchange) {
+    Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
+    return Map.of("topics", lookup.topics().stream().filter(caller::mayUse).toList());
   }
 
   private Object channels(Exchange exchange) {

@@ -798,10 +798,10 @@ lookup:
   GET /topics:
     id: listTopics
     tag: Discovery
-    role: read
+    role: any
     relayed: true
     origin: nsq
-    summary: List the topics
+    summary: List the caller's topics
     returns: TopicList
   GET /channels:
     id: listChannels
