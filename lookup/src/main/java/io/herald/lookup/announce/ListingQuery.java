@@ -90,7 +90,7 @@ final class ListingQuery {
         get(lookupd, "/lookup?", DETAILS_BYTES_MAX)
             .thenCompose(
                 response ->
-                    response.statusCode() == 404
+                    response.statusCode() == 404 || isDenied(server, response)
                         ? completedFuture(Listing.NONE)
                         : ofProducers(json(response)))
             .exceptionally(failure -> Listing.pausesUnknown(problem(server, failure)));
@@ -130,20 +130,23 @@ final class ListingQuery {
     return get(
             nsqd, "/stats?format=json&include_clients=false&include_mem=false&", DETAILS_BYTES_MAX)
         .thenApply(
-            response -> {
-              if (response.statusCode() / 100 != 4) {
-                return paused(json(response));
-              }
-              // It requires TLS or a token, which a retry would not change.
-              LOG.warn(
-                  "topic {}: nsqd {} rejects /stats with status {}. If the topic or a channel is"
-                      + " paused there, pause it here too",
-                  topic,
-                  nsqd,
-                  response.statusCode());
-              return Listing.NONE;
-            })
+            response -> isDenied("nsqd " + nsqd, response) ? Listing.NONE : paused(json(response)))
         .exceptionally(failure -> Listing.pausesUnknown(problem("nsqd " + nsqd, failure)));
+  }
+
+  /** Whether a server requires TLS or a token, which a retry would not change. Logs that. */
+  private boolean isDenied(String server, HttpResponse<?> response) {
+    boolean isDenied = response.statusCode() / 100 == 4;
+    if (isDenied) {
+      LOG.warn(
+          "topic {}: {} rejects {} with status {}. If the topic or a channel is paused on an nsqd,"
+              + " pause it here too",
+          topic,
+          server,
+          response.uri().getPath(),
+          response.statusCode());
+    }
+    return isDenied;
   }
 
   private Listing paused(JsonNode stats) {

@@ -203,6 +203,18 @@ class NsqlookupdsTest {
     assertThat(outcome(lookupds.listing(TOPIC))).isEqualTo(ARCHIVE);
   }
 
+  @Test
+  void aLookupThatNeedsATokenIsNotRetried() {
+    http.createContext(
+        "/lookup",
+        exchange -> {
+          exchange.sendResponseHeaders(401, -1);
+          exchange.close();
+        });
+    lookupds.announce(SELF);
+    assertThat(outcome(lookupds.listing(TOPIC))).isEqualTo(ARCHIVE);
+  }
+
   /**
    * Like {@code my_nsqlookupd_1}, this name is rejected by the JDK, but it resolves on every
    * machine.
