@@ -88,7 +88,7 @@ final class HttpEndpoints {
     HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
     NsqdRoutes own =
         new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
-    HttpGate lookupGate = lookupGate();
+    HttpGate lookupGate = lookupGate(registry);
     Lazy<RouteTable> nsqlookupd =
         new Lazy<>(() -> new LookupRoutes(runtime, lookupGate, registry, status).withTopics(nsqd));
     Lazy<ConsoleSite> site =
@@ -122,10 +122,11 @@ final class HttpEndpoints {
     openConsole(server, request -> site.get().handle(request));
   }
 
-  private HttpGate lookupGate() {
-    return HttpPort.LOOKUP.requirements(settings).scheme() == Scheme.HTTPS_TO_CHANGE
-        ? gate.needingTlsToChange(() -> lookup().orElseGet(this::httpsPort))
-        : gate;
+  private HttpGate lookupGate(LookupRegistry registry) {
+    return gate.forLookups(
+        HttpPort.LOOKUP.requirements(settings).scheme(),
+        () -> lookup().orElseGet(this::httpsPort),
+        registry::hasNsqdAt);
   }
 
   /**

@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 /** The open ports of a node and what protects each, for the startup banner. */
 record Listeners(Settings settings, RunningNode node) {
   private static final String TLS = "TLS";
+  private static final String TLS_OPTIONAL = "TLS optional";
   private static final String NO_TLS = "no TLS";
   private static final String CERTIFICATE = "client certificate";
 
@@ -102,7 +103,7 @@ record Listeners(Settings settings, RunningNode node) {
   }
 
   private Listener tcp() {
-    String offered = settings.tls().isEnabled() ? "TLS optional" : NO_TLS;
+    String offered = settings.tls().isEnabled() ? TLS_OPTIONAL : NO_TLS;
     return new Listener(
         "TCP",
         node.tcp(),
@@ -122,7 +123,8 @@ record Listeners(Settings settings, RunningNode node) {
         name,
         address,
         switch (required.scheme()) {
-          case HTTPS -> TLS;
+          case HTTPS, HTTPS_TO_AUTHENTICATE -> TLS;
+          case HTTP_OR_HTTPS -> TLS_OPTIONAL;
           case HTTPS_TO_CHANGE -> "TLS for changes";
           default -> NO_TLS;
         },
@@ -135,7 +137,8 @@ record Listeners(Settings settings, RunningNode node) {
   }
 
   private boolean isHttps(HttpPort port) {
-    return port.requirements(settings).scheme() == Scheme.HTTPS;
+    Scheme scheme = port.requirements(settings).scheme();
+    return scheme == Scheme.HTTPS || scheme == Scheme.HTTPS_TO_AUTHENTICATE;
   }
 
   /** The console's listener, shown as a URL that a browser on this machine can open. */

@@ -166,6 +166,42 @@ class NodeHttpTest {
     }
   }
 
+  @Test
+  void aRegisteredNsqdListsChannelsWithoutATokenOrTls() throws Exception {
+    String limited = BearerToken.random();
+    write(CallerLine.of("team", BearerToken.hashText(limited), "admin", List.of("a")).toString());
+    RunningNode node = start("--tls-required", "--auth=token");
+    try {
+      HttpClient client = client(authority.clientContext());
+      Endpoint lookup = node.lookupHttp().orElseThrow();
+      String channels = "/channels?topic=a";
+      assertThat(post(client, lookup, "/channel/create?topic=a&channel=c", limited).statusCode())
+          .isEqualTo(200);
+      assertThat(get(client, "http", lookup, channels, "").body()).contains("TLS_REQUIRED");
+
+      try (Socket nsqd = new Socket()) {
+        nsqd.connect(node.lookupTcp().orElseThrow().socketAddress());
+        String identity =
+            "{\"broadcast_address\":\"n\",\"tcp_port\":1,\"http_port\":2,\"version\":\"1\"}";
+        DataOutputStream out = new DataOutputStream(nsqd.getOutputStream());
+        out.writeBytes("  V1IDENTIFY\n");
+        out.writeInt(identity.length());
+        out.writeBytes(identity);
+        assertThat(nsqd.getInputStream().readNBytes(5)).endsWith('{');
+
+        assertThat(get(client, "http", lookup, channels, "").body()).contains("[\"c\"]");
+        assertThat(get(client, "https", lookup, "/lookup?topic=a", "").statusCode()).isEqualTo(401);
+        assertThat(get(client, "https", lookup, "/channels?topic=b", limited).statusCode())
+            .isEqualTo(403);
+      }
+      Await.until(
+          "the route closes when the nsqd has left",
+          () -> get(client, "https", lookup, channels, "").statusCode() == 401);
+    } finally {
+      node.stop().run();
+    }
+  }
+
   private static void assertNsqClientsNeedTls(RunningNode node) throws IOException {
     for (byte[] command :
         List.of(

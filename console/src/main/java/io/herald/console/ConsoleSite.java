@@ -24,7 +24,6 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
-import io.herald.http.server.HttpPort;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.LookupRegistry;
@@ -172,8 +171,7 @@ public final class ConsoleSite implements HttpSite {
     this.runtime = runtime;
     this.gate = gate;
     this.place = place;
-    boolean isSecure = HttpPort.CONSOLE.requirements(settings).scheme() == HttpPort.Scheme.HTTPS;
-    this.sessions = new Sessions(settings.console(), isSecure, System::nanoTime);
+    this.sessions = new Sessions(settings.console(), System::nanoTime);
     boolean isAlone = settings.auth().auth() == AuthSettings.Auth.CERTIFICATE;
     Nodes nodes = new Nodes(runtime, place, isAlone, client);
     CounterPoller poller = new CounterPoller(nodes, broker);
@@ -477,7 +475,8 @@ public final class ConsoleSite implements HttpSite {
       HttpGate.rejected("", request, runtime, 401);
       throw new HttpError(401, "INVALID_TOKEN");
     }
-    return Responses.json(new byte[0]).addHeader(sessions.begin(token));
+    return Responses.json(new byte[0])
+        .addHeader(sessions.begin(token, HttpGate.isEncrypted(request)));
   }
 
   private CompletionStage<HttpResponse> view(HttpRequest request, String name) {

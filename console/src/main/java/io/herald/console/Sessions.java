@@ -35,19 +35,22 @@ final class Sessions {
 
   private record Session(String token, long begunNanos, long usedNanos) {}
 
-  Sessions(ConsoleSettings settings, boolean isSecure, LongSupplier nanoTime) {
+  Sessions(ConsoleSettings settings, LongSupplier nanoTime) {
     this.nanoTime = nanoTime;
     this.idleNanosMax = settings.consoleIdleTimeout().toNanos();
     this.nanosMax = settings.consoleLoginTimeout().toNanos();
     // browsers send a host's cookies to all its ports, where other nodes may have consoles
     this.cookie =
         "herald_session_" + settings.consoleAddress().map(address -> address.port()).orElse(0);
-    this.attributes =
-        "; Path=" + settings.root() + "; HttpOnly; SameSite=Strict" + (isSecure ? "; Secure" : "");
+    this.attributes = "; Path=" + settings.root() + "; HttpOnly; SameSite=Strict";
   }
 
-  /** Starts a session for a valid token. Returns the header that sets its cookie. */
-  synchronized HttpHeader begin(String token) {
+  /**
+   * Starts a session for a valid token. Returns the header that sets its cookie.
+   *
+   * @param isEncrypted whether the login used HTTPS, to which the cookie is then limited
+   */
+  synchronized HttpHeader begin(String token, boolean isEncrypted) {
     byHash.values().removeIf(this::hasExpired);
     List<String> others =
         byHash.entrySet().stream()
@@ -60,7 +63,8 @@ final class Sessions {
     String name = BearerToken.random();
     long now = nanoTime.getAsLong();
     byHash.put(BearerToken.hashText(name), new Session(token, now, now));
-    return RawHeader.create("Set-Cookie", cookie + "=" + name + attributes);
+    return RawHeader.create(
+        "Set-Cookie", cookie + "=" + name + attributes + (isEncrypted ? "; Secure" : ""));
   }
 
   /** The token that the request's sender logged in with. */

@@ -17,11 +17,10 @@ class SessionsTest {
   private final Sessions sessions =
       new Sessions(
           Settings.ofFlags("--console-idle-timeout=10m", "--console-login-timeout=1h").console(),
-          true,
           nanoTime::get);
 
   private HttpRequest login(String token) {
-    String cookie = sessions.begin(token).value();
+    String cookie = sessions.begin(token, true).value();
     assertThat(cookie)
         .doesNotContain(token)
         .endsWith("; Path=/; HttpOnly; SameSite=Strict; Secure");

@@ -2,11 +2,11 @@ package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_NODE;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
+import static io.herald.http.route.Access.FIND_CHANNELS;
 import static io.herald.http.route.Access.FIND_TOPIC;
 import static io.herald.http.route.Access.KNOWN;
 import static io.herald.http.route.Access.READ_ANY;
 import static io.herald.http.route.Access.READ_NODE;
-import static io.herald.http.route.Access.READ_TOPIC;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpEntities;
@@ -56,7 +56,7 @@ public final class LookupRoutes extends RouteTable {
     describedBy(ApiDescription.LOOKUP);
     addNow("GET", "/info", READ_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
     addNow("GET", "/topics", KNOWN, this::topics);
-    addNow("GET", "/channels", READ_TOPIC, this::channels);
+    addNow("GET", "/channels", FIND_CHANNELS, this::channels);
     add("GET", "/lookup", FIND_TOPIC, this::find);
     addNow("GET", "/nodes", KNOWN, this::nodes);
     addNow("GET", "/listlookup", KNOWN, LookupRoutes::lookupds);

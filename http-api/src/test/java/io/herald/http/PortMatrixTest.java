@@ -195,6 +195,8 @@ class PortMatrixTest {
         };
     return switch (demands.scheme()) {
       case HTTP, HTTPS -> demands.scheme() + certificate + callers;
+      case HTTP_OR_HTTPS -> "HTTP or HTTPS" + certificate + callers;
+      case HTTPS_TO_AUTHENTICATE -> "HTTPS except probes" + certificate + callers;
       case HTTPS_TO_CHANGE -> "HTTPS to change" + certificate + callers;
       case HTTPS_ELSEWHERE -> "use 4152";
       case CLOSED -> "closed";
@@ -215,7 +217,7 @@ class PortMatrixTest {
     LookupRoutes routes =
         new LookupRoutes(
             runtime,
-            demands.scheme() == Scheme.HTTPS_TO_CHANGE ? gate.needingTlsToChange(() -> 4161) : gate,
+            gate.forLookups(demands.scheme(), () -> 4161, nsqlookupd.lookup::hasNsqdAt),
             nsqlookupd.lookup,
             nsqlookupd.status);
     HttpSite site =
@@ -233,6 +235,9 @@ class PortMatrixTest {
     try {
       tryOut(demands, listener.port(), "GET", "/topics");
       tryOut(demands, listener.port(), "POST", "/topic/create?topic=t");
+      assertThat(ask(listener.port(), Socket::new, "GET", "/ping", "X-Token: none") == OK)
+          .as("%s: a probe without TLS", demands)
+          .isEqualTo(demands.scheme() == Scheme.HTTP || demands.scheme().acceptsBoth());
     } finally {
       listener.unbind();
       if (certificates != null) {
@@ -242,10 +247,10 @@ class PortMatrixTest {
   }
 
   private static void tryOut(Requirements demands, int port, String method, String target) {
-    boolean speaksTls =
-        demands.scheme() == Scheme.HTTPS || demands.scheme() == Scheme.HTTPS_TO_CHANGE;
+    boolean speaksTls = demands.scheme().acceptsTls();
     boolean isPlainEnough =
         (demands.scheme() == Scheme.HTTP && demands.callers() != Auth.CERTIFICATE)
+            || demands.scheme() == Scheme.HTTP_OR_HTTPS
             || (demands.scheme() == Scheme.HTTPS_TO_CHANGE && method.equals("GET"));
     String request = demands + ": " + method;
     String token = callers.header("ops");

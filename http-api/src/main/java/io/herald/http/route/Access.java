@@ -14,6 +14,12 @@ public enum Access {
   KNOWN(null, false, false),
   /** Looking up the nodes of the query's topic, to consume from them or publish to them. */
   FIND_TOPIC(null, true, false),
+  /**
+   * Listing the channels of the query's topic. An nsqd does this before it delivers a new topic's
+   * first message, and can use neither a token nor TLS. A request from the address of a registered
+   * nsqd therefore needs neither.
+   */
+  FIND_CHANNELS(Role.READ, true, false),
   /** Reading, including by callers that are limited to some topics. */
   READ_ANY(Role.READ, false, false),
   /** Reading the query's topics, or the whole node if it names none. */
@@ -69,7 +75,7 @@ public enum Access {
   boolean allowsCrossSite() {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> false;
-      case OPEN, KNOWN, FIND_TOPIC, PUBLISH -> true;
+      case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS, PUBLISH -> true;
       case READ_ANY, READ_TOPIC, READ_OWN_TOPICS, READ_NODE -> true;
     };
   }

@@ -22,10 +22,12 @@ import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
+import io.herald.http.server.HttpPort.Scheme;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.protocol.name.TopicName;
 import io.netty.util.NetUtil;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
@@ -33,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.IntSupplier;
+import java.util.function.Predicate;
 import javax.net.ssl.SSLSession;
 import javax.security.auth.x500.X500Principal;
 
@@ -46,7 +49,7 @@ public final class HttpGate {
   public static final AttributeKey<Granted> GRANTED =
       AttributeKey.create("herald-granted", Granted.class);
 
-  private static final String SCHEME = "Bearer ";
+  private static final String BEARER = "Bearer ";
 
   /** The protocol name that Java reports for a session without a handshake. */
   private static final String NO_PROTOCOL = "NONE";
@@ -63,17 +66,20 @@ public final class HttpGate {
   private final AllowedHosts names;
   private final Authenticator authenticator;
   private final IntSupplier httpsPort;
-  private final boolean needsTlsToChange;
+  private final Scheme scheme;
+  private final Predicate<InetAddress> isNsqd;
 
   private HttpGate(
       AllowedHosts names,
       Authenticator authenticator,
       IntSupplier httpsPort,
-      boolean needsTlsToChange) {
+      Scheme scheme,
+      Predicate<InetAddress> isNsqd) {
     this.names = names;
     this.authenticator = authenticator;
     this.httpsPort = httpsPort;
-    this.needsTlsToChange = needsTlsToChange;
+    this.scheme = scheme;
+    this.isNsqd = isNsqd;
   }
 
   /**
@@ -88,7 +94,8 @@ public final class HttpGate {
       Authenticator authenticator,
       IntSupplier httpsPort) {
     Executor blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
-    return new HttpGate(AllowedHosts.of(settings, blocking), authenticator, httpsPort, false);
+    return new HttpGate(
+        AllowedHosts.of(settings, blocking), authenticator, httpsPort, Scheme.HTTP, any -> false);
   }
 
   /** Creates a gate that admits every caller. */
@@ -97,12 +104,16 @@ public final class HttpGate {
   }
 
   /**
-   * The same gate for a port with {@code HttpPort.Scheme.HTTPS_TO_CHANGE}.
+   * The same gate for the lookup endpoints.
    *
-   * @param port the port to report in the error for a change without TLS
+   * @param lookups the scheme of the lookup port, which says which requests require TLS
+   * @param port the port to report in the error for such a request without TLS
+   * @param isRegistered whether an nsqd at this address is registered; see {@link
+   *     Access#FIND_CHANNELS}
    */
-  public HttpGate needingTlsToChange(IntSupplier port) {
-    return new HttpGate(names, authenticator, port, true);
+  public HttpGate forLookups(
+      Scheme lookups, IntSupplier port, Predicate<InetAddress> isRegistered) {
+    return new HttpGate(names, authenticator, port, lookups, isRegistered);
   }
 
   public boolean isOpen() {
@@ -205,6 +216,9 @@ public final class HttpGate {
    * Checks a request. Returns the error response, or sets the exchange's caller and returns empty.
    */
   Optional<HttpResponse> rejection(Exchange exchange, Access access) {
+    if (access == Access.FIND_CHANNELS && isFromRegisteredNsqd(exchange.request())) {
+      return Optional.empty();
+    }
     Optional<HttpResponse> plain = rejectionWithoutTls(exchange, access);
     if (plain.isPresent()) {
       return plain;
@@ -233,6 +247,14 @@ public final class HttpGate {
     }
     exchange.admittedBy(new Admission(exchange, access));
     return rejectionOf(caller.get(), exchange, access);
+  }
+
+  /** A caller with credentials is not an nsqd, even if it shares a machine with one. */
+  private boolean isFromRegisteredNsqd(HttpRequest request) {
+    return !isOpen()
+        && tokenOf(request).isEmpty()
+        && subjectOf(request).isEmpty()
+        && addressOf(request).filter(isNsqd).isPresent();
   }
 
   /** Checks an admitted request again, for requests that can outlast their caller's rights. */
@@ -299,9 +321,12 @@ public final class HttpGate {
     }
   }
 
-  /** Rejects a change that requires TLS but arrived without it, on any port. */
+  /** Rejects a request that requires TLS but arrived without it, on any port. */
   Optional<HttpResponse> rejectionWithoutTls(Exchange exchange, Access access) {
-    return needsTlsToChange && access.isAudited() && !isEncrypted(exchange.request())
+    boolean needsTls =
+        (scheme == Scheme.HTTPS_TO_CHANGE && access.isAudited())
+            || (scheme == Scheme.HTTPS_TO_AUTHENTICATE && access != Access.OPEN);
+    return needsTls && !isEncrypted(exchange.request())
         ? reject("", exchange, exchange.tlsRequired(httpsPort.getAsInt()))
         : Optional.empty();
   }
@@ -368,14 +393,13 @@ public final class HttpGate {
   }
 
   private static Credentials credentialsOf(HttpRequest request) {
-    String remoteIp =
-        request
-            .getAttribute(AttributeKeys.remoteAddress)
-            .flatMap(RemoteAddress::getAddress)
-            .map(NetUtil::toAddressString)
-            .orElse("");
+    String remoteIp = addressOf(request).map(NetUtil::toAddressString).orElse("");
     byte[] secret = tokenOf(request).getBytes(StandardCharsets.UTF_8);
     return new Credentials(remoteIp, isEncrypted(request), secret, subjectOf(request));
+  }
+
+  private static Optional<InetAddress> addressOf(HttpRequest request) {
+    return request.getAttribute(AttributeKeys.remoteAddress).flatMap(RemoteAddress::getAddress);
   }
 
   /** The bearer token; empty if there is none. */
@@ -383,8 +407,8 @@ public final class HttpGate {
     return request
         .getHeader("authorization")
         .map(header -> header.value().strip())
-        .filter(value -> value.regionMatches(true, 0, SCHEME, 0, SCHEME.length()))
-        .map(value -> value.substring(SCHEME.length()).strip())
+        .filter(value -> value.regionMatches(true, 0, BEARER, 0, BEARER.length()))
+        .map(value -> value.substring(BEARER.length()).strip())
         .orElse("");
   }
 
@@ -392,7 +416,7 @@ public final class HttpGate {
    * Whether a request arrived over TLS. On a port that also accepts plain HTTP, unencrypted
    * requests have a session without a protocol.
    */
-  private static boolean isEncrypted(HttpRequest request) {
+  public static boolean isEncrypted(HttpRequest request) {
     return session(request).filter(tls -> !tls.getProtocol().equals(NO_PROTOCOL)).isPresent();
   }
 

@@ -135,7 +135,9 @@ public class RouteTable implements HttpSite {
     private CompletionStage<HttpResponse> begin(Exchange exchange) {
       boolean isLimited =
           isQuery(exchange)
-              ? access != Access.OPEN && access != Access.FIND_TOPIC
+              ? access != Access.OPEN
+                  && access != Access.FIND_TOPIC
+                  && access != Access.FIND_CHANNELS
               : exchange.path().startsWith("/debug/");
       if (!isLimited) {
         return handler.handle(exchange);

@@ -13,7 +13,8 @@ import io.herald.config.TlsSettings.Required;
  *
  * <p>The nsqd API is as open as it is in nsqd. Consumers look up topics without TLS, as with
  * nsqlookupd, but changes on that port require TLS if NSQ clients do. The console has no
- * compatibility constraints, so it is as restricted as the NSQ client port.
+ * compatibility constraints, so it is as restricted as the NSQ client port. Both ports accept HTTPS
+ * as soon as the node has a certificate, so that clients can switch before TLS becomes required.
  */
 public enum HttpPort {
   /** The nsqd API. */
@@ -42,12 +43,25 @@ public enum HttpPort {
   public enum Scheme {
     HTTP,
     HTTPS,
+    /** HTTP and HTTPS on the same port. */
+    HTTP_OR_HTTPS,
     /** HTTP and HTTPS on the same port, but changes require TLS. */
     HTTPS_TO_CHANGE,
+    /** HTTP and HTTPS on the same port, but every request that needs credentials requires TLS. */
+    HTTPS_TO_AUTHENTICATE,
     /** Plain HTTP; every request is rejected with the port of {@link #NSQD_TLS}. */
     HTTPS_ELSEWHERE,
     /** The port stays closed. */
-    CLOSED
+    CLOSED;
+
+    /** Whether the port accepts both protocols, and detects which one a client uses. */
+    public boolean acceptsBoth() {
+      return this == HTTP_OR_HTTPS || this == HTTPS_TO_CHANGE || this == HTTPS_TO_AUTHENTICATE;
+    }
+
+    public boolean acceptsTls() {
+      return this == HTTPS || acceptsBoth();
+    }
   }
 
   /**
@@ -82,9 +96,8 @@ public enum HttpPort {
     if (scheme == Scheme.CLOSED) {
       return closed(NO_CERTIFICATE);
     }
-    boolean isTls = scheme == Scheme.HTTPS || scheme == Scheme.HTTPS_TO_CHANGE;
     ClientAuthPolicy certificate =
-        isTls ? settings.tls().tlsClientAuthPolicy() : ClientAuthPolicy.NONE;
+        scheme.acceptsTls() ? settings.tls().tlsClientAuthPolicy() : ClientAuthPolicy.NONE;
     boolean allowsAnonymous =
         callers == Auth.NONE && certificate != ClientAuthPolicy.REQUIRE_VERIFY;
     return this == CONSOLE && allowsAnonymous && settings.auth().hasServers()
@@ -94,18 +107,18 @@ public enum HttpPort {
 
   private Scheme scheme(Settings settings, Auth callers) {
     Required required = settings.tls().tlsRequired();
-    Scheme ofNsqClients = required == Required.FALSE ? Scheme.HTTP : Scheme.HTTPS;
+    Scheme optional = settings.tls().isEnabled() ? Scheme.HTTP_OR_HTTPS : Scheme.HTTP;
     return switch (this) {
       case NSQD -> required == Required.TRUE ? Scheme.HTTPS_ELSEWHERE : Scheme.HTTP;
       case NSQD_TLS -> settings.tls().isEnabled() ? Scheme.HTTPS : Scheme.CLOSED;
       case LOOKUP -> {
         boolean isSecret = callers == Auth.TOKEN && required == Required.TRUE;
         if (callers == Auth.CERTIFICATE || isSecret) {
-          yield Scheme.HTTPS;
+          yield Scheme.HTTPS_TO_AUTHENTICATE;
         }
-        yield ofNsqClients == Scheme.HTTPS ? Scheme.HTTPS_TO_CHANGE : Scheme.HTTP;
+        yield required == Required.FALSE ? optional : Scheme.HTTPS_TO_CHANGE;
       }
-      case CONSOLE -> ofNsqClients;
+      case CONSOLE -> required == Required.FALSE ? optional : Scheme.HTTPS;
     };
   }
 

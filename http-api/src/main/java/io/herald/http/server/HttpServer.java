@@ -237,15 +237,13 @@ public final class HttpServer {
       if (!open.admit(connection)) {
         return;
       }
-      boolean mayBePlain = scheme == Scheme.HTTPS_TO_CHANGE;
-      Optional<SSLEngine> tls =
-          mayBePlain || scheme == Scheme.HTTPS ? Optional.of(engines.get()) : Optional.empty();
+      Optional<SSLEngine> tls = scheme.acceptsTls() ? Optional.of(engines.get()) : Optional.empty();
       tls.ifPresent(
           engine ->
               HttpsStart.addTo(
                   connection,
                   engine,
-                  mayBePlain,
+                  scheme.acceptsBoth(),
                   runtime.executor(),
                   limits.tlsHandshakeTimeout()));
       if (fastPath.isEmpty()) {

@@ -809,6 +809,7 @@ lookup:
     role: read
     origin: nsq
     summary: List a topic's channels
+    description: A request from the address of an nsqd that is registered with this node needs no token.
     query: *topic
     returns: ChannelList
   GET /nodes:

@@ -19,7 +19,12 @@ import io.herald.lookup.registry.PartitionMap.Partitions;
 import io.herald.lookup.registry.ReplicatedPart.PartKey;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.netty.util.NetUtil;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +42,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * This node's lookup registry, used by the broker, the HTTP routes and port 4160. Queries read the
@@ -469,6 +475,32 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   @Override
   public List<ProducerInfo> producers() {
     return view().producers(NodeClock.instant());
+  }
+
+  /**
+   * Whether an nsqd at this IP address is registered with this node. All addresses of this machine
+   * count as one, because a local nsqd may register through the loopback interface and then send
+   * its queries to the broadcast address.
+   */
+  public boolean hasNsqdAt(InetAddress address) {
+    Set<String> nsqds = view().nsqdAddresses();
+    String asking = NetUtil.toAddressString(address);
+    if (nsqds.isEmpty() || nsqds.contains(asking)) {
+      return !nsqds.isEmpty();
+    }
+    Set<String> own = ownAddresses();
+    return own.contains(asking) && !Collections.disjoint(own, nsqds);
+  }
+
+  private static Set<String> ownAddresses() {
+    try {
+      return NetworkInterface.networkInterfaces()
+          .flatMap(NetworkInterface::inetAddresses)
+          .map(NetUtil::toAddressString)
+          .collect(Collectors.toSet());
+    } catch (SocketException unknown) {
+      return Set.of(); // then only the exact address matches
+    }
   }
 
   /** {@code GET /debug}: producers by {@code category:key:subkey}. */

@@ -2,6 +2,7 @@ package io.herald.lookup.registry;
 
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeId;
+import io.herald.config.Endpoint;
 import io.herald.lookup.registry.Directory.DebugResponse;
 import io.herald.lookup.registry.Directory.NodeResponse;
 import io.herald.lookup.registry.Directory.TopicResponse;
@@ -288,6 +289,14 @@ public final class RegistryView {
   /** The active producers, including tombstoned ones. */
   List<ProducerInfo> producers(Instant now) {
     return List.copyOf(active(now, id -> true).values());
+  }
+
+  /** The source IP addresses of the nsqds that are connected to this node. */
+  Set<String> nsqdAddresses() {
+    return presentProducers().stream()
+        .filter(id -> id.owner().equals(nodes.self()) && !id.isBroker())
+        .map(id -> Endpoint.parse(parts.producer(id).producer().remoteAddress()).host())
+        .collect(Collectors.toSet());
   }
 
   private NavigableMap<ProducerId, ProducerInfo> active(

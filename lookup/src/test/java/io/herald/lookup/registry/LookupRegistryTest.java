@@ -9,6 +9,8 @@ import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -55,6 +57,24 @@ class LookupRegistryTest {
       lookup.unregisterOwn(Registration.of(new TopicName("orders")));
       Await.until("the topic is gone", () -> lookup.lookup("orders").isEmpty());
       assertThat(lookup.channels("orders")).isEmpty();
+    }
+  }
+
+  @Test
+  void onlyTheSourceAddressOfAConnectedNsqdCounts() throws UnknownHostException {
+    try (LookupNode fresh = LookupNode.alone()) {
+      LookupRegistry lookup = fresh.lookup();
+      lookup.announce(new ProducerInfo("192.0.2.1:1", "a", "192.0.2.1", 1, 2, "1.3.0", "", ""));
+      for (String source : List.of("192.0.2.2:1", "[2001:db8::2]:1", "127.0.0.1:1")) {
+        var nsqd = new ProducerInfo(source, "b", "192.0.2.3", 1, 2, "1.3.0", "", "");
+        outcome(lookup.apply(List.of(new RegistryChange.Connect(lookup.nextSerial(), nsqd))));
+      }
+      for (String known : List.of("192.0.2.2", "2001:db8:0::2")) {
+        assertThat(lookup.hasNsqdAt(InetAddress.getByName(known))).as(known).isTrue();
+      }
+      for (String other : List.of("192.0.2.1", "192.0.2.3", "2001:db8::3")) {
+        assertThat(lookup.hasNsqdAt(InetAddress.getByName(other))).as(other).isFalse();
+      }
     }
   }
 
