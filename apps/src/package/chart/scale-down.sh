@@ -10,6 +10,24 @@ fail() {
   echo "$1 No pod has been deleted." >&2
   exit 1
 }
+
+# Whether a node is running, whatever TLS and token it needs. This request has no credentials.
+responds() {
+  reply=$(
+    unset HERALD_TOKEN_FILE HERALD_CLIENT_CA_FILE
+    herald cluster status --server="http://$1:4151" 2>&1
+  ) || [ $? = 4 ] || printf %s "$reply" | grep -qE 'requires (a token|HTTPS)'
+}
+
+# Whether each pod that has an address is one of the first $REPLICAS.
+keepsEveryPod() {
+  all=$(getent hosts "$DOMAIN") || return
+  kept=$(for pod in $(seq 0 $((REPLICAS - 1))); do getent hosts "$NAME-$pod.$DOMAIN" || true; done)
+  for address in $(printf '%s\n' "$all" | cut -d ' ' -f 1); do
+    printf '%s\n' "$kept" | cut -d ' ' -f 1 | grep -qxF "$address" || return
+  done
+}
+
 skip="If this change does not lower replicas, you can repeat it with --no-hooks."
 
 if ! exists "$NAME-0.$DOMAIN" && ! exists "$NAME-1.$DOMAIN" && ! exists "$NAME-2.$DOMAIN"; then
@@ -38,4 +56,12 @@ for pod in 0 1 2; do
   removed=$removed$surplus surplus=
 done
 [ -z "$surplus" ] || fail "Cannot remove$surplus."
-[ $answers -ge 2 ] || fail "Fewer than two of the first three nodes listed the cluster's nodes. $skip"
+[ $answers -lt 2 ] || exit 0
+
+# This hook has the TLS and token settings of the new release, which the running nodes may reject.
+running=0
+for pod in 0 1 2; do
+  if responds "$NAME-$pod.$DOMAIN"; then running=$((running + 1)); fi
+done
+[ $running -ge 2 ] && keepsEveryPod && exit 0
+fail "Fewer than two of the first three nodes listed the cluster's nodes. Do not change TLS or tokens while you shrink. $skip"

@@ -13,7 +13,9 @@ spec:
       {{- include "herald.selector" . | nindent 6 }}
       app.kubernetes.io/component: nodes
   endpoints:
-    {{- $scheme := empty .Values.tls.secret | ternary "http" "https" }}
+    {{- /* Until TLS is required, a rollout may have pods that do not offer it yet. */}}
+    {{- $isHttps := and .Values.tls.secret .Values.tls.required | empty | not }}
+    {{- $scheme := ternary "https" "http" $isHttps }}
     - port: {{ $scheme }}
       scheme: {{ $scheme }}
       interval: 15s
@@ -21,7 +23,7 @@ spec:
         # The default is the IP address, which changes with every restart.
         - sourceLabels: [__meta_kubernetes_pod_name]
           targetLabel: instance
-      {{- if .Values.tls.secret }}
+      {{- if $isHttps }}
       tlsConfig:
         serverName: {{ $name }}.{{ $namespace }}.svc
         {{- with .Values.tls.caKey }}

@@ -42,7 +42,6 @@ spec:
 {{- $name := include "herald.name" . }}
 {{- $isCluster := gt (int .Values.replicas) 1 }}
 {{- $readsZone := and .Values.zones.enabled (ne .Values.zones.kubectlImage "") }}
-{{- $scheme := and .Values.tls.secret .Values.tls.required .Values.tokens.secret | empty | ternary "HTTP" "HTTPS" }}
 metadata:
   labels: {{ include "herald.labels" . }}
   annotations: {{ toJson .Values.podAnnotations }}
@@ -117,17 +116,17 @@ spec:
       # The lookup port is the last to close. A single node opens it only after it has recovered
       # its store, for which this allows a day.
       startupProbe:
-        httpGet: {path: /alive, port: lookup-http, scheme: {{ $scheme }}}
+        httpGet: {path: /alive, port: lookup-http, scheme: HTTP}
         timeoutSeconds: 5
         periodSeconds: 5
         failureThreshold: 17280
       livenessProbe:
-        httpGet: {path: /alive, port: lookup-http, scheme: {{ $scheme }}}
+        httpGet: {path: /alive, port: lookup-http, scheme: HTTP}
         timeoutSeconds: 5
         periodSeconds: 10
         failureThreshold: 6
       readinessProbe:
-        httpGet: {path: /ready, port: lookup-http, scheme: {{ $scheme }}}
+        httpGet: {path: /ready, port: lookup-http, scheme: HTTP}
         timeoutSeconds: 5
         periodSeconds: 5
       {{- if $isCluster }}

@@ -340,12 +340,44 @@ class ChartTest {
         .isEqualTo(removed);
   }
 
+  /** The columns are what a request without credentials gets from each node, and other pods. */
+  @ParameterizedTest
+  @CsvSource({
+    "true, true, true, '', 0",
+    "denied a token, denied a token, false, '', 0",
+    "denied HTTPS, exit 4, false, '', 0",
+    "denied a token, false, false, '', 1",
+    "true, true, true, h-3.d, 1",
+    "true, true, true, h-10.d, 1"
+  })
+  void theHookLetsTlsAndTokensChangeUnlessAPodIsDeleted(
+      String first, String second, String third, String surplus, int exitCode) throws IOException {
+    String herald =
+        """
+        denied() { echo "herald: it requires $*" >&2; false; }
+        case ${3-}${HERALD_TOKEN_FILE-} in
+          *http://h-0.d:4151) %s ;;
+          *http://h-1.d:4151) %s ;;
+          *http://h-2.d:4151) %s ;;
+          *) false ;;
+        esac
+        """
+            .formatted(first, second, third);
+    hook(exitCode, "kubernetes.default.svc h.svc d h-0.d h-1.d h-2.d " + surplus, 3, herald);
+  }
+
   private static String hook(int exitCode, String dns, int replicas, String herald)
       throws IOException {
     String script =
         """
-        NAME=h DOMAIN=d SERVICE=h.svc SCHEME=http PORT=1 REPLICAS=%d
-        getent() { case " %s " in *" $2 "*) ;; *) false ;; esac; }
+        NAME=h DOMAIN=d SERVICE=h.svc SCHEME=http PORT=1 REPLICAS=%d HERALD_TOKEN_FILE=token
+        names="%s"
+        getent() {
+          case " $names " in *" $2 "*) ;; *) return 2 ;; esac
+          for name in $names; do
+            case $2:$name in d:h-*.d | "$name:$name") echo "address-of-$name  $2" ;; esac
+          done
+        }
         nodes() {
           printf '{"nodes":[{"zone":"[a]"}'
           for n; do printf ',{"address":"h-%%s.h-nodes:4550"}' "$n"; done

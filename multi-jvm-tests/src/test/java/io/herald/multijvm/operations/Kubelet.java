@@ -123,7 +123,7 @@ final class Kubelet implements AutoCloseable {
   }
 
   private String names(JsonNode pod) {
-    return "%1$s %2$s.%3$s.default.svc %2$s.%3$s %2$s\n"
+    return "%1$s %2$s.%3$s.default.svc %2$s.%3$s %2$s %3$s.default.svc\n"
         .formatted(network.host(slot(pod)), name(pod), pod.at("/spec/subdomain").asText("none"));
   }
 

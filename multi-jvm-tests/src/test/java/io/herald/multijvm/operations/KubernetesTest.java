@@ -59,7 +59,7 @@ class KubernetesTest {
         "admin %s admin *\nreader %s read *\n"
             .formatted(BearerToken.hashText(admin), BearerToken.hashText(reader)));
     plane.run(
-        "kubectl create secret generic tokens --from-file=@callers --from-literal=admin-token=%s --from-literal=metrics-token=%s"
+        "kubectl create secret generic tokens --from-file=@callers --from-literal=admin-token=%s --from-literal=metrics-token=%s --from-literal=revoked-token=herald_x"
             .formatted(admin, reader));
     plane.run("kubectl create secret tls tls --cert=@tls.crt --key=@tls.key");
     plane.run(
@@ -121,6 +121,9 @@ class KubernetesTest {
     helm(0, UPGRADE + "replicas=4");
     awaitCluster(4);
     assertThat(kubelet.process("herald-3").output()).contains("joining as a new node");
+    helm(0, UPGRADE + "tokens.adminKey=revoked-token"); // as if the nodes had other settings
+    helm(0, "rollback herald 7 --timeout=30m");
+    assertThat(kubelet.process(HOOK).output()).contains("revoked");
     helm(1, "rollback herald 1 --timeout=30m");
     assertThat(kubelet.process(HOOK).output()).contains("cannot shrink to one node");
     assertThat(first.isAlive()).as("scaling restarts no other pod").isTrue();
