@@ -38,7 +38,7 @@ tls:
 tokens:
   secret: "" # has the file from "herald token" in the key "callers"; empty = no authentication
   adminKey: admin-token # its key with an admin token, for scaling down
-  metricsKey: metrics-token # its key with a read token, for the ServiceMonitor
+  metricsKey: metrics-token # its key with a monitor token, for the ServiceMonitor
 
 archive:
   url: "" # s3://bucket/prefix

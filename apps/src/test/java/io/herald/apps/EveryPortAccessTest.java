@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.CallerLine;
+import io.herald.broker.auth.Role;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
 import io.herald.http.route.AuditLog;
@@ -40,6 +41,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -59,7 +61,7 @@ class EveryPortAccessTest {
   private static final String NO_TOKEN = "no token";
   private static final String INVALID = "invalid";
   private static final String FOREIGN = "foreign"; // an admin of another topic
-  private static final List<String> ROLES = List.of("publish", "consume", "read", "admin");
+  private static final List<String> ROLES = Stream.of(Role.values()).map(Role::toString).toList();
   private static final List<String> CALLERS =
       Stream.concat(Stream.of(NO_TOKEN, INVALID, FOREIGN), ROLES.stream()).toList();
 
@@ -121,34 +123,42 @@ class EveryPortAccessTest {
    */
   private static final List<String> CONSOLE =
       """
+      GET / | open
+      GET /static/main.js | open
+      GET /ping | open
+      GET /openapi.json | open
+      POST /login TOKEN | anyone*
+      POST /logout | open
+      POST /do/topic/unpause?topic=web | admin
+      PUT /config/log_level info | admin
       GET /view/me | anyone*
-      GET /view/overview | read*
-      GET /view/topics | read*
-      GET /view/topic?topic=web | read
-      GET /view/channel?topic=web&channel=c | read
+      GET /view/overview | monitor*
+      GET /view/topics | monitor*
+      GET /view/topic?topic=web | monitor
+      GET /view/channel?topic=web&channel=c | monitor
       GET /view/search?topic=web | read
       GET /view/message?topic=web&id=0000000000000001 | read
       GET /view/peek?topic=web&channel=c | read
       GET /view/reasons?topic=web&channel=c | read
       GET /view/keys?topic=web&channel=c | read
       GET /view/publishers?topic=web | read
-      GET /view/config?topic=web | read
-      GET /view/undo?topic=web&action=empty | read
-      GET /view/nodes | read*
-      GET /view/node?node=NODE | read*
-      GET /view/connections | read*
-      GET /view/connections?topic=web | read
+      GET /view/config?topic=web | monitor
+      GET /view/undo?topic=web&action=empty | monitor
+      GET /view/nodes | monitor*
+      GET /view/node?node=NODE | monitor*
+      GET /view/connections | monitor*
+      GET /view/connections?topic=web | monitor
       GET /view/audit | read
-      GET /view/find?q=web | read*
-      GET /config/log_level | read
-      GET /render?target=x | read
-      GET /api/topics | read*
-      GET /api/topics/web | read
-      GET /api/topics/web/c | read
-      GET /api/nodes | read*
-      GET /api/nodes/NODE | read
-      GET /api/counter | read*
-      GET /api/graphite?metric=rate&target=x | read
+      GET /view/find?q=web | monitor*
+      GET /config/log_level | monitor
+      GET /render?target=x | monitor
+      GET /api/topics | monitor*
+      GET /api/topics/web | monitor
+      GET /api/topics/web/c | monitor
+      GET /api/nodes | monitor*
+      GET /api/nodes/NODE | monitor
+      GET /api/counter | monitor*
+      GET /api/graphite?metric=rate&target=x | monitor
       POST /api/topics {"topic":"web","channel":"d"} | admin
       POST /api/topics/web {"action":"unpause"} | admin
       POST /api/topics/web/c {"action":"unpause"} | admin
@@ -286,6 +296,8 @@ class EveryPortAccessTest {
           compare(expected, outcome(send(port, caller, request)), node, caller, request);
           if (row[0].equals("nsqd") && !isProbe) {
             expectTheSameWhenForwarded(expected, node, caller, request);
+          } else if (path.matches("/(lookup|nodes|topics|cluster(/.*)?)")) { // also on port 4151
+            compare(expected, outcome(send(node.http(), caller, request)), node, caller, request);
           }
         }
       }
@@ -312,10 +324,10 @@ class EveryPortAccessTest {
       case "publish" -> row[3].equals("ok");
       case "read" -> row[4].equals("ok");
       case "admin" -> row[5].equals("ok");
-      case "consume" ->
-          (row[3].equals("ok") && row[4].equals("ok"))
-              || row[2].matches("/channel/(receive|finish|requeue|touch).*");
-      default -> row[7].equals("ok");
+      case "consume" -> row[10].equals("ok");
+      case "monitor" -> row[11].equals("ok");
+      case NO_TOKEN, INVALID, FOREIGN -> row[7].equals("ok");
+      default -> throw new AssertionError("access-matrix.csv has no column for " + caller);
     };
   }
 
@@ -343,12 +355,18 @@ class EveryPortAccessTest {
         String request = row.replaceAll(" \\|.*", "").replace("NODE", node.http().toString());
         String role = row.replaceAll(".*\\| |\\*", "");
         for (String caller : CALLERS) {
+          boolean hasRole =
+              List.of(role, "admin").contains(caller)
+                  || (role.equals("monitor") && caller.equals("read"));
           boolean isGranted =
-              caller.equals(FOREIGN)
-                  ? row.endsWith("*")
-                  : role.equals("anyone") || caller.equals(role) || caller.equals("admin");
-          HttpResponse<String> response = send(node.console().orElseThrow(), caller, request);
-          compare(outcome(caller, isGranted), outcome(response), node, caller, request);
+              caller.equals(FOREIGN) ? row.endsWith("*") : role.equals("anyone") || hasRole;
+          HttpResponse<String> response =
+              send(
+                  node.console().orElseThrow(),
+                  caller,
+                  request.replace("TOKEN", TOKENS.getOrDefault(caller, "none")));
+          String expected = role.equals("open") ? ALLOWED : outcome(caller, isGranted);
+          compare(expected, outcome(response), node, caller, request);
           if (caller.equals(FOREIGN) && isGranted) {
             assertThat(response.body()).as(request).doesNotContain("\"web\"");
           }
@@ -382,25 +400,57 @@ class EveryPortAccessTest {
     }
 
     // The console dispatches with switch statements, so only its source lists its endpoints.
-    for (String view : caseLabels("Views", "\"([a-z]+)\" -> \\w+::")) {
+    for (String first : caseLabels("ConsoleSite")) {
+      assertThat(CONSOLE).as(first).anyMatch(row -> row.matches("\\w+ /" + first + "[/? ].*"));
+    }
+    for (String view : caseLabels("Views")) {
       assertThat(CONSOLE).as(view).anyMatch(row -> row.matches("GET /view/" + view + "[? ].*"));
     }
-    for (String route : caseLabels("NsqadminApi", "\"([A-Z]+ [a-z/*]+)\"(?:,| ->)")) {
+    for (String route : caseLabels("NsqadminApi")) {
       String regex = route.replace(" ", " /api/").replace("*", "[^/ ]+") + "[? ].*";
       assertThat(CONSOLE).as(route).anyMatch(row -> row.matches(regex));
     }
   }
 
-  private static List<String> caseLabels(String consoleClass, String regex) throws IOException {
+  /** All strings in the case labels of a class. */
+  private static List<String> caseLabels(String consoleClass) throws IOException {
     Path source = Path.of("../console/src/main/java/io/herald/console", consoleClass + ".java");
     List<String> labels =
-        Pattern.compile(regex)
+        Pattern.compile("(?:\\bcase|\\G,)\\s+\"([^\"]*)\"")
             .matcher(Files.readString(source))
             .results()
             .map(it -> it.group(1))
             .toList();
     assertThat(labels).isNotEmpty();
     return labels;
+  }
+
+  @Test
+  void aMonitorSeesNothingThatIsDerivedFromAMessage() throws Exception {
+    declare("watched", "\"c\":{\"order-by\":\"key\"}");
+    RunningNode node = NODES.get(0);
+    String publish = "POST /pub?topic=watched&key=marker&header.herald-publisher=marker marker";
+    assertThat(send(node.http(), "publish", publish).statusCode()).isEqualTo(200);
+    send(node.http(), "admin", "POST /channel/redrive?topic=watched&channel=c&contains=marker");
+    Map<String, Endpoint> requests = new HashMap<>();
+    for (String[] row : endpoints()) {
+      Endpoint port = row[0].equals("nsqd") ? node.http() : node.lookupHttp().orElseThrow();
+      requests.put(row[1] + " " + row[2].replace("TOPIC", "watched"), port);
+    }
+    for (String row : CONSOLE) {
+      String request = row.replaceAll(" \\|.*", "").replace("NODE", node.http().toString());
+      requests.put(request.replace("web", "watched"), node.console().orElseThrow());
+    }
+    requests.put("GET /view/topic?topic=watched&messages=9", node.console().orElseThrow());
+    requests.keySet().removeIf(request -> !request.startsWith("GET"));
+    Function<String, List<String>> revealing =
+        caller ->
+            requests.keySet().stream()
+                .filter(it -> send(requests.get(it), caller, it).body().contains("marker"))
+                .toList();
+    assertThat(revealing.apply("read"))
+        .contains("GET /view/topic?topic=watched&messages=9", "GET /view/audit");
+    assertThat(revealing.apply("monitor")).isEmpty();
   }
 
   @Test

@@ -120,7 +120,8 @@ class TokenCommandTest {
 
   @Test
   void errorsAreReportedInOneLine() {
-    expectRejection("roles must be publish, consume, read or admin", "token", "a", "--roles=write");
+    expectRejection(
+        "roles must be publish, consume, monitor, read or admin", "token", "a", "--roles=write");
     expectRejection("the name may only contain", "token", "a b", "--roles=read");
     expectRejection(
         "invalid regular expression (missing closing )): x(",

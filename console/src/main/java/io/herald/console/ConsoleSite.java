@@ -462,7 +462,7 @@ public final class ConsoleSite implements HttpSite {
 
   private CompletionStage<HttpResponse> render(HttpRequest request) {
     ConsoleUser user = user(request);
-    user.requireReadAll(); // Graphite expressions can reference any topic
+    user.requireAllTopics(); // Graphite expressions can reference any topic
     return graphite.render(user.rawQuery(), user.cancellation());
   }
 

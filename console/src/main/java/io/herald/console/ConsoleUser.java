@@ -104,23 +104,28 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     return QueryParameters.parse(rawQuery());
   }
 
-  /** Fails with 403 unless the user has read access. */
-  void requireRead() {
-    if (!caller.may(Role.READ)) {
+  /** Fails with 403 unless the user has this role for some topic. */
+  void require(Role role) {
+    if (!caller.may(role)) {
       throw new HttpError(403, "FORBIDDEN");
     }
   }
 
-  /** Fails with 403 unless the user has read access to all topics. */
-  void requireReadAll() {
-    requireRead();
+  /** Fails with 403 unless the user may monitor all topics. */
+  void requireAllTopics() {
+    require(Role.MONITOR);
     if (caller.isLimited()) {
       throw new HttpError(403, "FORBIDDEN");
     }
   }
 
+  /** Whether the user may read the messages of the topics that it may see. */
+  boolean mayRead() {
+    return caller.may(Role.READ);
+  }
+
   boolean maySee(String topic) {
-    return caller.may(Role.READ) && caller.mayUse(topic);
+    return caller.may(Role.MONITOR) && caller.mayUse(topic);
   }
 
   /** Builds a request from the same caller to one of this node's endpoints. */

@@ -86,7 +86,7 @@ record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
 
   /** The topics that contain a message with this ID; an ID does not identify its topic. */
   private CompletionStage<List<Place>> messages(String id) {
-    if (!id.matches("[0-9a-f]{16}")) {
+    if (!visitor.mayRead() || !id.matches("[0-9a-f]{16}")) {
       return CompletableFuture.completedFuture(List.of());
     }
     return Nodes.joined(

@@ -8,6 +8,7 @@ import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.RemoteAddress;
 import akka.http.javadsl.model.Uri;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.auth.Role;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.AddressRange;
@@ -100,7 +101,7 @@ record NsqadminApi(
     boolean isRead = method.equals("GET") || method.equals("HEAD");
     String route = (isRead ? "GET " : method + " ") + parts[0] + "/*".repeat(parts.length - 1);
     if (isRead) {
-      user.requireRead();
+      user.require(Role.MONITOR);
     } else {
       users.require(user.request());
     }
@@ -112,7 +113,7 @@ record NsqadminApi(
       case "GET nodes/*" -> node(user, first);
       case "GET counter" -> counters(user);
       case "GET graphite" -> {
-        user.requireReadAll(); // the target can reference any topic
+        user.requireAllTopics(); // the target can reference any topic
         yield graphite.rate(query, user.cancellation());
       }
       case "POST topics" -> create(user, read(user, body));
@@ -282,7 +283,7 @@ record NsqadminApi(
   }
 
   private CompletionStage<NodeTopics> node(ConsoleUser user, String name) {
-    user.requireReadAll();
+    user.requireAllTopics();
     nodes.named(name);
     return stats(user, Set.of(name), "").thenApply(all -> NodeTopics.of(name, all(all)));
   }

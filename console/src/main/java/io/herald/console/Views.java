@@ -99,14 +99,14 @@ final class Views {
     this.cluster = cluster;
   }
 
-  /** The view with this name, or 404. All but {@code me} need the read role for their topic. */
+  /** The view with this name, or 404. All but {@code me} need the monitor role for their topic. */
   View named(String name) {
     if (name.equals("me")) {
       return this::me;
     }
     View view = ofCluster(name);
     return (user, query) -> {
-      user.requireRead();
+      user.require(Role.MONITOR);
       if (!query.all("topic").stream().allMatch(topic -> topic.isEmpty() || user.maySee(topic))) {
         throw new HttpError(403, "FORBIDDEN");
       }
@@ -120,20 +120,28 @@ final class Views {
       case "topics" -> this::topics;
       case "topic" -> this::topic;
       case "channel" -> this::channel;
-      case "search" -> messageViews::search;
-      case "message" -> messageViews::message;
-      case "peek" -> messageViews::peek;
-      case "reasons" -> messageViews::reasons;
-      case "keys" -> messageViews::keys;
-      case "publishers" -> this::publishers;
+      case "search" -> reading(messageViews::search);
+      case "message" -> reading(messageViews::message);
+      case "peek" -> reading(messageViews::peek);
+      case "reasons" -> reading(messageViews::reasons);
+      case "keys" -> reading(messageViews::keys);
+      case "publishers" -> reading(this::publishers);
       case "config" -> (user, query) -> ofEachNode(user, query, configPath(query));
       case "undo" -> (user, query) -> ofEachNode(user, query, "/topic/undo?");
       case "nodes" -> this::nodes;
       case "node" -> this::node;
       case "connections" -> this::connections;
-      case "audit" -> this::audit;
+      case "audit" -> reading(this::audit);
       case "find" -> this::find;
       default -> throw new HttpError(404, "NOT_FOUND");
+    };
+  }
+
+  /** Rejects other users here, or each node would write the rejection to its audit log. */
+  private static View reading(View view) {
+    return (user, query) -> {
+      user.require(Role.READ);
+      return view.answer(user, query);
     };
   }
 
@@ -149,6 +157,7 @@ final class Views {
   private record Me(
       String name,
       boolean isKnown,
+      boolean mayRead,
       boolean mayChange,
       boolean isLimited,
       String node,
@@ -164,6 +173,7 @@ final class Views {
         new Me(
             user.caller().name(),
             !user.credentials().isEmpty(),
+            user.mayRead(),
             user.caller().may(Role.ADMIN) && users.include(user.request()),
             user.caller().isLimited(),
             nodes.self().name(),
@@ -424,7 +434,7 @@ final class Views {
     CompletionStage<Gathered<JsonNode>> described =
         nodes.get(nodes.heralds(name), user, "/topic/describe" + topic);
     CompletionStage<Optional<Messages>> messages =
-        query.find("messages").isPresent()
+        user.mayRead() && query.find("messages").isPresent()
             ? messageViews
                 .newest(user, name, query.number("messages", 1, MESSAGES_MAX, 1))
                 .handle((found, none) -> Optional.ofNullable(found))

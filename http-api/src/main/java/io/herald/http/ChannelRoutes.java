@@ -1,7 +1,7 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.READ_TOPIC;
+import static io.herald.http.route.Access.MONITOR_TOPIC;
 import static java.util.function.Predicate.not;
 
 import akka.http.javadsl.model.HttpResponse;
@@ -62,7 +62,7 @@ record ChannelRoutes(Broker broker) {
         .add("POST", "/channel/create", ADMIN_TOPIC, it -> of.apply(it).create(it))
         .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
         .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
-        .addOwn("GET", "/topic/undo", READ_TOPIC, it -> of.apply(it).undo(it))
+        .addOwn("GET", "/topic/undo", MONITOR_TOPIC, it -> of.apply(it).undo(it))
         .addOwn("POST", "/topic/skip-lost", ADMIN_TOPIC, it -> of.apply(it).skipLost(it))
         .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, it -> of.apply(it).cancel(it))
         .addOwn("POST", "/channel/unblock", ADMIN_TOPIC, it -> of.apply(it).unblock(it));

@@ -1,8 +1,8 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_NODE;
+import static io.herald.http.route.Access.MONITOR_NODE;
 import static io.herald.http.route.Access.OPEN;
-import static io.herald.http.route.Access.READ_NODE;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
@@ -77,7 +77,7 @@ final class ClusterRoutes {
   static void addTo(RouteTable routes, NodeStatus node) {
 
     routes
-        .addOwn("GET", "/cluster", READ_NODE, any -> completedFuture(node.cluster()))
+        .addOwn("GET", "/cluster", MONITOR_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
         .addOwn("GET", "/cluster/removal", ADMIN_NODE, exchange -> removal(exchange, node))

@@ -3,7 +3,7 @@ package io.herald.http;
 import static io.herald.config.RuntimeSettings.CHANNEL;
 import static io.herald.config.RuntimeSettings.TOPIC;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.READ_TOPIC;
+import static io.herald.http.route.Access.MONITOR_TOPIC;
 
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.PreviewSettings;
@@ -61,7 +61,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     Function<Exchange, ConfigureRoutes> of =
         it -> new ConfigureRoutes(brokers.apply(it), node.get(), hasIndependentNodes);
     routes
-        .addOwn("GET", "/topic/config", READ_TOPIC, it -> of.apply(it).show(it, TOPIC))
+        .addOwn("GET", "/topic/config", MONITOR_TOPIC, it -> of.apply(it).show(it, TOPIC))
         .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> of.apply(it).change(it, TOPIC))
         .addOwnNaming(
             "POST",
@@ -69,7 +69,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
             ADMIN_TOPIC,
             ConfigureRoutes::topicsInBody,
             (it, body) -> of.apply(it).apply(it, body))
-        .addOwn("GET", "/channel/config", READ_TOPIC, it -> of.apply(it).show(it, CHANNEL))
+        .addOwn("GET", "/channel/config", MONITOR_TOPIC, it -> of.apply(it).show(it, CHANNEL))
         .addOwnNaming(
             "POST",
             "/channel/config",

@@ -1,7 +1,7 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_ANY;
-import static io.herald.http.route.Access.READ_OWN_TOPICS;
+import static io.herald.http.route.Access.MONITOR_OWN_TOPICS;
 
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
@@ -47,7 +47,7 @@ record ConnectionRoutes(BrokerStats stats) {
         .addOwn(
             "GET",
             "/connections",
-            READ_OWN_TOPICS,
+            MONITOR_OWN_TOPICS,
             it -> CompletableFuture.completedFuture(own.list(it)))
         .addOwn("POST", "/connection/close", ADMIN_ANY, own::close);
   }
@@ -114,7 +114,7 @@ record ConnectionRoutes(BrokerStats stats) {
   }
 
   private static boolean isVisible(ClientStats client, Caller caller) {
-    return !caller.isLimited() || topics(client).anyMatch(allowed(caller, Role.READ));
+    return !caller.isLimited() || topics(client).anyMatch(allowed(caller, Role.MONITOR));
   }
 
   private static boolean hasAllTopics(ClientStats client, Caller caller, Role role) {
@@ -137,7 +137,7 @@ record ConnectionRoutes(BrokerStats stats) {
     ClientConnection connection = measured.connection();
     ClientStats client = connection.stats();
     Transport transport = client.transport();
-    Predicate<TopicName> isAllowed = allowed(caller, Role.READ);
+    Predicate<TopicName> isAllowed = allowed(caller, Role.MONITOR);
     List<String> published =
         client.published().keySet().stream()
             .filter(isAllowed)
@@ -145,7 +145,7 @@ record ConnectionRoutes(BrokerStats stats) {
             .map(TopicName::value)
             .toList();
     Optional<Consumed> consumed = client.consumed().filter(each -> isAllowed.test(each.topic()));
-    boolean isWhole = hasAllTopics(client, caller, Role.READ);
+    boolean isWhole = hasAllTopics(client, caller, Role.MONITOR);
     Rates rates = measured.rates();
     return new Connection(
         null,

@@ -1,5 +1,6 @@
 package io.herald.http;
 
+import static io.herald.http.route.Access.MONITOR_TOPIC;
 import static io.herald.http.route.Access.READ_TOPIC;
 import static io.herald.http.route.Access.SEARCH_NODE;
 import static io.herald.http.route.Access.SEARCH_TOPIC;
@@ -110,7 +111,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     Function<Exchange, InspectRoutes> of =
         it -> new InspectRoutes(brokers.apply(it), it.account(), hasIndependentNodes);
     routes
-        .addOwn("GET", "/topic/describe", READ_TOPIC, it -> of.apply(it).describe(it))
+        .addOwn("GET", "/topic/describe", MONITOR_TOPIC, it -> of.apply(it).describe(it))
         .addOwn("GET", "/topic/publishers", READ_TOPIC, it -> of.apply(it).publishers(it))
         .addOwn("GET", "/verify", SEARCH_TOPIC, it -> of.apply(it).verify(it))
         .addOwn("GET", "/verify/replicas", SEARCH_NODE, it -> of.apply(it).verifyReplicas(it))

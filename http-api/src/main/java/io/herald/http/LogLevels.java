@@ -71,7 +71,7 @@ public final class LogLevels {
   public static HttpSite site(HttpRuntime runtime, HttpGate gate) {
     int longestWord = 100;
     return new RouteTable(runtime, gate)
-        .addNow("GET", "/config/log_level", Access.READ_NODE, LogLevels::show)
+        .addNow("GET", "/config/log_level", Access.MONITOR_NODE, LogLevels::show)
         .addReading(
             "PUT",
             "/config/log_level",

@@ -5,8 +5,8 @@ import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.FIND_CHANNELS;
 import static io.herald.http.route.Access.FIND_TOPIC;
 import static io.herald.http.route.Access.KNOWN;
-import static io.herald.http.route.Access.READ_ANY;
-import static io.herald.http.route.Access.READ_NODE;
+import static io.herald.http.route.Access.MONITOR_ANY;
+import static io.herald.http.route.Access.MONITOR_NODE;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpEntities;
@@ -54,13 +54,13 @@ public final class LookupRoutes extends RouteTable {
     super(runtime, gate);
     this.lookup = lookup;
     describedBy(ApiDescription.LOOKUP);
-    addNow("GET", "/info", READ_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
+    addNow("GET", "/info", MONITOR_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
     addNow("GET", "/topics", KNOWN, this::topics);
     addNow("GET", "/channels", FIND_CHANNELS, this::channels);
     add("GET", "/lookup", FIND_TOPIC, this::find);
     addNow("GET", "/nodes", KNOWN, this::nodes);
     addNow("GET", "/listlookup", KNOWN, LookupRoutes::lookupds);
-    addNow("GET", "/debug", READ_NODE, any -> debug());
+    addNow("GET", "/debug", MONITOR_NODE, any -> debug());
     add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic);
     add("POST", "/topic/delete", ADMIN_TOPIC, this::deleteTopic);
     add("POST", "/topic/tombstone", ADMIN_TOPIC, this::tombstone);
@@ -200,7 +200,7 @@ public final class LookupRoutes extends RouteTable {
   private Object nodes(Exchange exchange) {
     List<NodeResponse> nodes = isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
-    Predicate<String> isShown = topic -> caller.may(Role.READ) && caller.mayUse(topic);
+    Predicate<String> isShown = topic -> caller.may(Role.MONITOR) && caller.mayUse(topic);
     return Map.of("producers", nodes.stream().map(node -> Node.of(node, isShown)).toList());
   }
 

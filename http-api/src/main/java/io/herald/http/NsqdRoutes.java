@@ -2,11 +2,12 @@ package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_NODE;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
+import static io.herald.http.route.Access.MONITOR_ANY;
+import static io.herald.http.route.Access.MONITOR_NODE;
+import static io.herald.http.route.Access.MONITOR_OWN_TOPICS;
+import static io.herald.http.route.Access.MONITOR_TOPIC;
 import static io.herald.http.route.Access.PUBLISH;
-import static io.herald.http.route.Access.READ_ANY;
 import static io.herald.http.route.Access.READ_NODE;
-import static io.herald.http.route.Access.READ_OWN_TOPICS;
-import static io.herald.http.route.Access.READ_TOPIC;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpRequest;
@@ -160,11 +161,11 @@ public final class NsqdRoutes implements HttpSite {
     NodeMetrics ofNode = new NodeMetrics(broker, status::cluster);
     var metrics = new MetricsRoute(broker, ofNode, loaded.settings().http().metricsDetail());
     routes
-        .addNow("GET", "/info", READ_ANY, exchange -> info())
-        .add("GET", "/stats", READ_OWN_TOPICS, this::stats)
-        .addOwn("GET", "/diagnosis", READ_OWN_TOPICS, this::diagnose)
-        .addOwn("GET", "/stats/history", READ_TOPIC, this::statsHistory)
-        .addOwn("GET", "/metrics", READ_TOPIC, metrics::metrics);
+        .addNow("GET", "/info", MONITOR_ANY, exchange -> info())
+        .add("GET", "/stats", MONITOR_OWN_TOPICS, this::stats)
+        .addOwn("GET", "/diagnosis", MONITOR_OWN_TOPICS, this::diagnose)
+        .addOwn("GET", "/stats/history", MONITOR_TOPIC, this::statsHistory)
+        .addOwn("GET", "/metrics", MONITOR_TOPIC, metrics::metrics);
   }
 
   private void addPublishingTo(RouteTable routes) {
@@ -198,7 +199,7 @@ public final class NsqdRoutes implements HttpSite {
     routes
         .addOwn("GET", "/audit", READ_NODE, NsqdRoutes::audit)
         .addOwn("GET", "/backup", ADMIN_NODE, exchange -> backup(exchange, status))
-        .add("GET", "/config/:", READ_NODE, config::config)
+        .add("GET", "/config/:", MONITOR_NODE, config::config)
         .addReading("PUT", "/config/:", ADMIN_NODE, config::config)
         .addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan)
         .addNow("PUT", "/debug/setblockrate", ADMIN_NODE, DebugRoutes::setBlockRate)

@@ -46,6 +46,7 @@ class AccessMatrixTest {
         new Callers(directory)
             .token("publisher", "publish")
             .token("reader", "read")
+            .token("monitor", "monitor")
             .token("consumer", "consume")
             .token("admin", "admin")
             .token("limited", "publish,read,admin", "own")
@@ -67,8 +68,9 @@ class AccessMatrixTest {
 
   /**
    * Columns: site, method, target; the result for an unrestricted publisher, reader and
-   * administrator; and the result for a caller with all roles that is limited to the topic {@code
-   * own} and requests that topic, another topic, or none.
+   * administrator; the result for a caller with all roles that is limited to the topic {@code own}
+   * and requests that topic, another topic, or none; the result of a cross-site request; and the
+   * result for an unrestricted consumer and monitor.
    */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = MATRIX, delimiter = '|')
@@ -81,7 +83,10 @@ class AccessMatrixTest {
       String admin,
       String own,
       String other,
-      String none) {
+      String none,
+      String page,
+      String consumer,
+      String monitor) {
     String ownTopic = target.replace("TOPIC", "own");
 
     String unknown = PROBES.contains(target) ? "ok" : "401";
@@ -89,6 +94,8 @@ class AccessMatrixTest {
     assertThat(ask(site, method, ownTopic, callers.header("unknown"))).isEqualTo(unknown);
     assertThat(askAs("publisher", site, method, ownTopic)).as("publisher").isEqualTo(publisher);
     assertThat(askAs("reader", site, method, ownTopic)).as("reader").isEqualTo(reader);
+    assertThat(askAs("consumer", site, method, ownTopic)).as("consumer").isEqualTo(consumer);
+    assertThat(askAs("monitor", site, method, ownTopic)).as("monitor").isEqualTo(monitor);
     assertThat(askAs("admin", site, method, ownTopic)).as("admin").isEqualTo(admin);
     assertThat(askAs("limited", site, method, ownTopic)).as("own topic").isEqualTo(own);
     assertThat(askAs("limited", site, method, target.replace("TOPIC", "other")))
@@ -110,8 +117,8 @@ class AccessMatrixTest {
   }
 
   /**
-   * The last column is the result of a cross-site request to a node without authentication. Only
-   * publishes and cheap routes that change nothing may succeed.
+   * The cross-site request goes to a node without authentication. Only publishes and cheap routes
+   * that change nothing may succeed.
    */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = MATRIX, delimiter = '|')
@@ -129,15 +136,6 @@ class AccessMatrixTest {
     assertThat(
             method.equals("GET") || target.matches("/(m?pub|v1/logs).*") || expected.equals("403"))
         .isTrue();
-  }
-
-  @Test
-  void theConsumeRoleGrantsNothingElse() {
-    String channel = "?topic=own&channel=c";
-    assertThat(askAs("consumer", "nsqd", "POST", "/channel/receive" + channel)).isEqualTo("ok");
-    assertThat(askAs("consumer", "nsqd", "GET", "/channel/peek" + channel)).isEqualTo("403");
-    assertThat(askAs("consumer", "nsqd", "POST", "/channel/empty" + channel)).isEqualTo("403");
-    assertThat(askAs("consumer", "nsqd", "POST", "/pub?topic=own")).isEqualTo("403");
   }
 
   @Test

@@ -74,14 +74,8 @@ class ApiDescriptionTest {
     return switch (access) {
       case OPEN -> "none";
       case KNOWN, FIND_TOPIC -> "any";
-      case FIND_CHANNELS,
-              READ_ANY,
-              READ_TOPIC,
-              READ_OWN_TOPICS,
-              READ_NODE,
-              SEARCH_TOPIC,
-              SEARCH_NODE ->
-          "read";
+      case FIND_CHANNELS, MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> "monitor";
+      case READ_TOPIC, READ_NODE, SEARCH_TOPIC, SEARCH_NODE -> "read";
       case PUBLISH -> "publish";
       case CONSUME -> "consume";
       case ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> "admin";

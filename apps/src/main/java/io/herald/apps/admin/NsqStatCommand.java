@@ -256,7 +256,7 @@ public final class NsqStatCommand extends Tool {
   private static IOException failure(String address, IOException e) {
     String reason = e instanceof UnknownHostException ? "unknown host" : e.getMessage();
     boolean isDenied = String.valueOf(reason).matches("(?s).*(code:|returned) 40[13]\\b.*");
-    String remedy = isDenied ? "; set HERALD_TOKEN_FILE to a token with the read role" : "";
+    String remedy = isDenied ? "; set HERALD_TOKEN_FILE to a token with the monitor role" : "";
     return new IOException(address + ": " + reason + remedy, e);
   }
 }

@@ -63,7 +63,9 @@ public final class TokenCommand implements Callable<Integer> {
   @Option(
       names = "--roles",
       paramLabel = "ROLE[,ROLE...]",
-      description = "Roles to grant: publish, consume, read or admin; admin includes the others.")
+      description =
+          "Roles to grant: publish, consume, monitor, read or admin. monitor sees statistics"
+              + " but no messages; read includes it, and admin includes all.")
   private String roles;
 
   @Option(

@@ -22,7 +22,9 @@ public record Caller(String name, List<Permission> permissions, boolean isLimite
   /** Roles for some topics; {@code channels} restricts only {@link Role#CONSUME}. */
   public record Permission(Set<Role> roles, Predicate<String> topics, Predicate<String> channels) {
     private boolean has(Role role) {
-      return roles.contains(role) || roles.contains(Role.ADMIN);
+      return roles.contains(role)
+          || roles.contains(Role.ADMIN)
+          || (role == Role.MONITOR && roles.contains(Role.READ));
     }
   }
 

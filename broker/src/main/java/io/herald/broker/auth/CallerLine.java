@@ -113,7 +113,7 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
           .toList();
     } catch (IllegalArgumentException unknown) {
       throw new IllegalArgumentException(
-          "roles must be publish, consume, read or admin, or several separated by commas");
+          "roles must be publish, consume, monitor, read or admin, or several separated by commas");
     }
   }
 

@@ -9,7 +9,9 @@ public enum Role {
   /** Receiving messages from channels and finishing them. */
   CONSUME,
 
-  /** Reading statistics, settings, messages and lookups. */
+  /** Reading statistics, settings and lookups, but nothing that is derived from a message. */
+  MONITOR,
+  /** Monitoring, and reading messages with their keys and headers. */
   READ,
 
   /** Everything, including changes to topics, channels and the node. */

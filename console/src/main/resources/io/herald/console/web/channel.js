@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, count, duration, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, call, change, contentFilter, asSentence, undoNote, undoText, warningsOf, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
+import {NEEDS_READ, NSQD_ONLY, ask, call, change, contentFilter, asSentence, undoNote, undoText, warningsOf, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
 import {deadLetterCount, deadLetters} from './dead.js';
 import {keys, orderNotice, orderStats} from './keys.js';
 import {STATES} from './message.js';
@@ -13,6 +13,7 @@ const TABS = {
   dead: 'Dead letters', gave_up: 'Discarded', replay: 'Replay', settings: 'Settings'
 };
 const PEEKS = ['ready', 'inflight', 'deferred', 'gave_up'];
+const mayOpen = (page, tab) => page.me.may_read || ![...PEEKS, 'keys', 'dead'].includes(tab);
 /** How far a peek reaches into a partition. */
 const PEEKED_MAX = 100000;
 
@@ -54,6 +55,7 @@ export function draw(page, data) {
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['received', 'finished'], {count}, page.me.may_change ? seconds => pick(page, seconds) : undefined)}
     ${latencies(data.latencies)}
     <nav class="tabs">${Object.entries(TABS)
+      .filter(([each]) => mayOpen(page, each))
       .filter(([each]) => page.me.may_change || each !== 'replay')
       .filter(([each]) => each !== 'gave_up' || channel.gave_up > 0 || tab === each)
       .filter(([each]) => each !== 'keys' || channel.order_by || tab === each)
@@ -64,6 +66,7 @@ export function draw(page, data) {
 }
 
 function tabContent(page, data, tab, names) {
+  if (!mayOpen(page, tab)) return NEEDS_READ;
   switch (tab) {
     case 'replay': return replay(page);
     case 'nodes': return parts(data.parts, ['Received', part => rate(part.received_per_second)]);

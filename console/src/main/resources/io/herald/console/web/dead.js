@@ -46,6 +46,7 @@ const reasonText = reason => reason || '(no reason)';
 
 /** The number of dead letters that have not been redriven or discarded, for a channel's header. */
 export function deadLetterCount(page, {topic, channel, dead_lettered: ever}) {
+  if (!page.me.may_read) return entry('Dead-lettered', count(ever));
   const {state} = page;
   const names = query({topic, channel});
   const read = async () => { // counting reads them all, so it is repeated only after a change

@@ -20,13 +20,13 @@ export const orderStats = channel => !channel.order_by ? nothing : [
 
 /** Explains why messages are waiting although consumers may be idle, and names the key and message that they wait for. */
 export function orderNotice(page, channel) {
-  const tab = label => page.query.tab === 'keys' ? nothing : html`<a href=${`topics/${path(channel.topic, channel.channel)}?tab=keys`}>${label}</a>`;
+  const tab = label => page.query.tab === 'keys' || !page.me.may_read ? nothing : html`<a href=${`topics/${path(channel.topic, channel.channel)}?tab=keys`}>${label}</a>`;
   if (!channel.limit_reached && !channel.blocked_keys) {
     const isOrderTheCause = channel.waiting > 0 && (isByPartition(channel) ? channel.in_flight + channel.deferred > 0 : channel.waiting_for_key >= channel.waiting);
     return html`<p class="soft" ?hidden=${!channel.order_by}>This channel delivers one message per ${unit(channel)} at a time.
       ${isOrderTheCause ? 'Its waiting messages are queued behind earlier ones, not waiting for a consumer.' : nothing}</p>`;
   }
-  const all = listed(page, channel).value?.keys ?? [];
+  const all = page.me.may_read ? listed(page, channel).value?.keys ?? [] : [];
   const longest = all.find(key => key.at_limit);
   const blocked = all.find(key => key.state === 'blocked');
   return html`

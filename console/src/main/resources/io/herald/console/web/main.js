@@ -33,7 +33,7 @@ const PAGES = [
 
 const BASE = new URL(document.baseURI).pathname;
 
-let me = {may_change: false, known: false, name: '', node: ''};
+let me = {may_read: false, may_change: false, known: false, name: '', node: ''};
 let page;
 let stream;
 let problem = ''; // why the page is not updating; 'login' if the user must log in first
@@ -184,7 +184,8 @@ function show() {
     <header class="top">
       <a class="name" href="">Herald</a>
       <nav aria-label="Pages">
-        ${[['topics', 'Topics'], ['nodes', 'Nodes'], ['connections', 'Connections'], ['audit', 'Audit'], ['counter', 'Counter']].map(([path, label]) =>
+        ${[['topics', 'Topics'], ['nodes', 'Nodes'], ['connections', 'Connections'], ['audit', 'Audit'], ['counter', 'Counter']]
+          .filter(([path]) => path !== 'audit' || me.may_read).map(([path, label]) =>
           html`<a href=${path} aria-current=${page.path.split('/')[0] === path ? 'page' : nothing}>${label}</a>`)}
       </nav>
       <button class="find" @click=${find}>Press / to search</button>
@@ -291,7 +292,7 @@ function find() {
     if (turn === asked) {
       ({places, total} = answer);
       failures = missed(answer.problems);
-      if (text && !total && topic) {
+      if (text && !total && topic && me.may_read) {
         places = [{kind: 'search', name: `Messages in ${topic} containing this text`, path: `topics/${path(topic)}?${query({tab: 'search', contains: text})}`}];
       }
       chosen = 0;

@@ -319,6 +319,9 @@ export async function undoNote(answer, names, action) {
     answer.nsqds.length ? `It cannot be undone on ${answer.nsqds.join(', ')}.` : ''].filter(Boolean).join(' ');
 }
 
+/** Shown to a user with the monitor role in place of anything that is derived from messages. */
+export const NEEDS_READ = html`<p class="soft">This needs the read role, because it can show the contents of messages.</p>`;
+
 /** Shown in place of features that nsqd lacks. */
 export const NSQD_ONLY = html`<p class="soft">This topic exists only on nsqd, which provides neither message browsing nor graphs.</p>`;
 

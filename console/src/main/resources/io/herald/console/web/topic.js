@@ -2,12 +2,14 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, bytes, count, local, plural, rate} from './format.js';
-import {NSQD_ONLY, ask, call, change, undoNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
+import {NEEDS_READ, NSQD_ONLY, ask, call, change, undoNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
 const BUSIEST = 10;
 const TABS = {'': 'Messages', search: 'Search', publishers: 'Publishers', partitions: 'Nodes', settings: 'Settings'};
+/** The tabs that need no read role; the first is the default for a user without it. */
+const MONITOR_TABS = ['partitions', 'settings'];
 
 export const title = page => page.names[0];
 export const view = page =>
@@ -18,6 +20,8 @@ export function draw(page, data) {
   if (!data) return html`<h1>${name}</h1>`;
   const {topic} = data;
   const several = topic.channels.length > 1 ? ` in ${topic.channels.length} channels` : ''; // each gets every message
+  const mayOpen = tab => page.me.may_read || MONITOR_TABS.includes(tab);
+  const current = page.query.tab || (page.me.may_read ? '' : MONITOR_TABS[0]);
   const pause = pausing(data.parts, verb => page.run(() => change(`topic/${verb}`, {topic: name})));
   return html`
     <div class="title"><h1>${name}${pause.mark}${orderMark(topic, data.parts)}</h1>
@@ -41,9 +45,9 @@ export function draw(page, data) {
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['published', `finished${several}`], {count})}
     <h2>Channels</h2>
     ${topic.channels.length ? channels(topic) : html`<p class="soft">No channel yet. The first consumer creates one and receives the waiting messages.</p>`}
-    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, publishers(page, data)] : html`<nav class="tabs">${Object.entries(TABS).map(([tab, label]) => html`<a
-      href=${`topics/${path(name)}${tab && `?tab=${tab}`}${tab === 'search' && page.state.wanted ? `&${page.state.wanted}` : ''}`} aria-current=${(page.query.tab || '') === tab ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${{search, publishers, partitions, settings: () => settings(page, {topic: name})}[page.query.tab]?.(page, data) ?? tail(page, data)}`}`;
+    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, page.me.may_read ? publishers(page, data) : NEEDS_READ] : html`<nav class="tabs">${Object.entries(TABS).filter(([tab]) => mayOpen(tab)).map(([tab, label]) => html`<a
+      href=${`topics/${path(name)}${tab && `?tab=${tab}`}${tab === 'search' && page.state.wanted ? `&${page.state.wanted}` : ''}`} aria-current=${current === tab ? 'true' : nothing}>${label}</a>`)}</nav>
+    ${!mayOpen(current) ? NEEDS_READ : {search, publishers, partitions, settings: () => settings(page, {topic: name})}[current]?.(page, data) ?? tail(page, data)}`}`;
 }
 
 function channels(topic) {

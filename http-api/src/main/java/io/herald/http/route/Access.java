@@ -19,17 +19,21 @@ public enum Access {
    * first message, and can use neither a token nor TLS. A request from the address of a registered
    * nsqd therefore needs neither.
    */
-  FIND_CHANNELS(Role.READ, true, false),
-  /** Reading, including by callers that are limited to some topics. */
-  READ_ANY(Role.READ, false, false),
-  /** Reading the query's topics, or the whole node if it names none. */
-  READ_TOPIC(Role.READ, true, false),
+  FIND_CHANNELS(Role.MONITOR, true, false),
+  /** Monitoring, including by callers that are limited to some topics. */
+  MONITOR_ANY(Role.MONITOR, false, false),
+  /** Monitoring the query's topics, or the whole node if it names none. */
+  MONITOR_TOPIC(Role.MONITOR, true, false),
   /**
-   * Like {@link #READ_TOPIC}, but without a topic the route returns the topics that the caller may
-   * use.
+   * Like {@link #MONITOR_TOPIC}, but without a topic the route returns the topics that the caller
+   * may use.
    */
-  READ_OWN_TOPICS(Role.READ, true, false),
-  /** Reading node-wide data. */
+  MONITOR_OWN_TOPICS(Role.MONITOR, true, false),
+  /** Monitoring the whole node. */
+  MONITOR_NODE(Role.MONITOR, false, true),
+  /** Reading statistics of the query's topic that may contain the headers of its messages. */
+  READ_TOPIC(Role.READ, true, false),
+  /** Reading node-wide data that may quote messages, such as the filters in the audit log. */
   READ_NODE(Role.READ, false, true),
   /** Reading or counting the messages of the query's topic, which may cause heavy disk reads. */
   SEARCH_TOPIC(Role.READ, true, false),
@@ -61,7 +65,7 @@ public enum Access {
     if (role != null && !caller.may(role)) {
       return false;
     }
-    if (!caller.isLimited() || (this == READ_OWN_TOPICS && topic.isEmpty())) {
+    if (!caller.isLimited() || (this == MONITOR_OWN_TOPICS && topic.isEmpty())) {
       return true;
     }
     if (!ofTopic) {
@@ -76,13 +80,15 @@ public enum Access {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS, PUBLISH -> true;
-      case READ_ANY, READ_TOPIC, READ_OWN_TOPICS, READ_NODE -> true;
+      case MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> true;
+      case READ_TOPIC, READ_NODE -> true;
     };
   }
 
   /** Whether a route may fan out to all partitions. Consumers are charged by the broker instead. */
   boolean mayFanOut() {
-    return this == READ_OWN_TOPICS
+    return this == MONITOR_OWN_TOPICS
+        || this == MONITOR_TOPIC
         || this == READ_TOPIC
         || this == SEARCH_TOPIC
         || this == ADMIN_TOPIC;

@@ -235,7 +235,7 @@ public final class HttpGate {
     }
     Optional<Caller> caller = callerOf(exchange.request());
     if (access == Access.OPEN) {
-      if (caller.filter(known -> known.may(Role.READ) && !known.isLimited()).isEmpty()) {
+      if (caller.filter(known -> known.may(Role.MONITOR) && !known.isLimited()).isEmpty()) {
         exchange.restrict();
       }
       return Optional.empty();

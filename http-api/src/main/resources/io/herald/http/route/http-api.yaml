@@ -12,7 +12,7 @@
 # TOPIC_SETTINGS and CHANNEL_SETTINGS stand for all runtime settings. An operation has these keys:
 #
 #   id, tag, summary, description
-#   role       none, any (authenticated), read, publish, consume or admin
+#   role       none, any (authenticated), monitor, read, publish, consume or admin
 #   origin     nsq, youzan or otlp; absent for Herald's own endpoints
 #   cluster    true if it accepts cluster=true
 #   relayed    true for an operation of the lookup port that port 4151 passes on
@@ -318,7 +318,7 @@ nsqd:
   GET /topic/describe:
     id: describeTopic
     tag: Topics
-    role: read
+    role: monitor
     cluster: true
     summary: Describe a topic's partitions and the lag of its channels
     query: *topic
@@ -337,7 +337,7 @@ nsqd:
   GET /connections:
     id: listConnections
     tag: Connections
-    role: read
+    role: monitor
     cluster: true
     summary: List the connections of publishers and consumers
     description: Covers this node's TCP connections, and its open HTTP connections that have published or consumed. A caller that is limited to some topics sees those that use any of them.
@@ -359,7 +359,7 @@ nsqd:
   GET /topic/config:
     id: getTopicSettings
     tag: Topics
-    role: read
+    role: monitor
     cluster: true
     summary: Get a topic's settings
     query: *topic
@@ -390,7 +390,7 @@ nsqd:
   GET /topic/undo:
     id: describeUndo
     tag: Topics
-    role: read
+    role: monitor
     cluster: true
     summary: Tell whether emptying a topic or channel, or deleting a channel, could be undone
     query:
@@ -436,7 +436,7 @@ nsqd:
   GET /channel/config:
     id: getChannelSettings
     tag: Channels
-    role: read
+    role: monitor
     cluster: true
     summary: Get a channel's settings
     query: *channel
@@ -637,7 +637,7 @@ nsqd:
   GET /stats:
     id: getStats
     tag: Monitoring
-    role: read
+    role: monitor
     origin: nsq
     cluster: true
     guarded: [local]
@@ -653,7 +653,7 @@ nsqd:
   GET /diagnosis:
     id: getDiagnosis
     tag: Monitoring
-    role: read
+    role: monitor
     summary: Explain the backlogs of channels
     description: Lists one diagnosis for each channel that has a growing or old backlog, using the statistics of all nodes. Healthy channels are omitted.
     query:
@@ -664,7 +664,7 @@ nsqd:
   GET /stats/history:
     id: getStatsHistory
     tag: Monitoring
-    role: read
+    role: monitor
     cluster: true
     summary: Get past message rates and backlogs
     query:
@@ -678,7 +678,7 @@ nsqd:
   GET /metrics:
     id: getMetrics
     tag: Monitoring
-    role: read
+    role: monitor
     summary: Get Prometheus metrics
     query:
       <<: *filters
@@ -718,7 +718,7 @@ nsqd:
   GET /info:
     id: getInfo
     tag: Node
-    role: read
+    role: monitor
     origin: nsq
     cluster: true
     summary: Get the node's version, addresses and limits
@@ -726,7 +726,7 @@ nsqd:
   GET /config/{option}:
     id: getOption
     tag: Node
-    role: read
+    role: monitor
     origin: nsq
     cluster: true
     guarded: [logger]
@@ -806,7 +806,7 @@ lookup:
   GET /channels:
     id: listChannels
     tag: Discovery
-    role: read
+    role: monitor
     origin: nsq
     summary: List a topic's channels
     description: A request from the address of an nsqd that is registered with this node needs no token.
@@ -871,7 +871,7 @@ lookup:
   GET /cluster:
     id: getCluster
     tag: Cluster
-    role: read
+    role: monitor
     relayed: true
     summary: List the cluster's members and replicas
     returns: Cluster
@@ -927,14 +927,14 @@ lookup:
   GET /info:
     id: getInfo
     tag: Node
-    role: read
+    role: monitor
     origin: nsq
     summary: Get the NSQ version that the node implements
     returns: LookupInfo
   GET /debug:
     id: dumpRegistry
     tag: Diagnostics
-    role: read
+    role: monitor
     origin: nsq
     summary: Show the whole registry
     returns: Registration[]{} The nodes of each registration, by `CATEGORY:TOPIC:CHANNEL`.
