@@ -108,6 +108,31 @@ groups:
           summary: "A certificate in {{ $labels.file }} on {{ $labels.instance }} expires within 14 days, or has expired"
           description: "The log names the certificate. Replace it, or remove it from the file if it is no longer used."
 
+      - alert: HeraldCallersNotReloaded
+        expr: herald_callers_reload_failed{job="herald"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its callers file, so revoked tokens may still work"
+          description: "The log names the invalid line. Fix the file before the node restarts."
+
+      - alert: HeraldCallersDiffer
+        # A changed file needs some time to reach all nodes.
+        expr: herald_callers_differ{job="herald"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} and another node admit different callers"
+          description: "Give all nodes the same --auth and callers file. See which differ with: herald status"
+
+      - alert: HeraldCertificateNotReloaded
+        expr: herald_certificate_reload_failed{job="herald"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot load a changed certificate, key or CA file, and still uses the previous one"
+          description: "Fix the file before the node restarts. See the reason with: herald status"
+
       - alert: HeraldArchiveFailing
         # Failed operations are retried at least once a minute, so a short outage does not fire.
         expr: increase(herald_archive_failures_total{job="herald"}[3m]) > 0

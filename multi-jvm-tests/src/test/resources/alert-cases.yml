@@ -180,6 +180,21 @@ cases:
       p herald_pipe_certificate_expiry_timestamp_seconds{file="cert.pem"}: {before: 9e6, 0: 800}
 
   - failures:
+      - "Other failures: A changed certificate, key or CA file is invalid"
+    series:
+      a herald_certificate_reload_failed: {before: 0, 0: 1}
+
+  - failures:
+      - "Other failures: A changed callers file is invalid"
+    series:
+      a herald_callers_reload_failed: {before: 0, 0: 1}
+
+  - failures:
+      - "Other failures: A changed callers file does not reach every node"
+    series:
+      abc herald_callers_differ: {before: 0, 0: 1}
+
+  - failures:
       - "Disk space: A storm fills 2.4 GB in 4 minutes"
     minutes: 3
     series:
@@ -509,6 +524,13 @@ cases:
     minutes: 15
     series:
       a herald_certificate_expiry_timestamp_seconds{file="cert.pem"}: {before: 1296900, 0: 9e6}
+
+  - harmless: changed callers and certificates that take some minutes to copy
+    minutes: 20
+    series:
+      abc herald_callers_differ: {before: 0, 0: 1, 10: 0}
+      a herald_callers_reload_failed: {before: 0, 0: 1, 1: 0}
+      a herald_certificate_reload_failed: {before: 0, 0: 1, 1: 0}
 
   - harmless: one large file
     minutes: 90

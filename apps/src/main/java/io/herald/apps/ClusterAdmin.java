@@ -128,7 +128,7 @@ final class ClusterAdmin {
     Map<Long, List<String>> namesByChecksum = new LinkedHashMap<>();
     for (ClusterView.Member member : members) {
       ClusterView.NodeProfile profile = member.profile();
-      if (member.isReachable() && profile.callersChecksum() != 0) {
+      if (hasKnownCallers(member)) {
         String name = profile.name() + " (" + profile.http() + ")";
         namesByChecksum
             .computeIfAbsent(profile.callersChecksum(), any -> new ArrayList<>())
@@ -140,7 +140,7 @@ final class ClusterAdmin {
         }
       }
     }
-    if (namesByChecksum.size() > 1) {
+    if (callersDiffer(members)) {
       warnings.add(
           "the nodes differ in --auth or in the content of --auth-file: %s. Give all nodes the same file"
               .formatted(
@@ -149,6 +149,20 @@ final class ClusterAdmin {
                       .collect(Collectors.joining(" versus "))));
     }
     return warnings;
+  }
+
+  /** Whether the reachable nodes admit different callers. */
+  static boolean callersDiffer(List<ClusterView.Member> members) {
+    return members.stream()
+            .filter(ClusterAdmin::hasKnownCallers)
+            .map(member -> member.profile().callersChecksum())
+            .distinct()
+            .count()
+        > 1;
+  }
+
+  private static boolean hasKnownCallers(ClusterView.Member member) {
+    return member.isReachable() && member.profile().callersChecksum() != 0;
   }
 
   private static MemberResponse response(ClusterView.Member node) {

@@ -237,6 +237,7 @@ final class Node {
     lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
     broker = newBroker();
     broker.stats().certificates(certificates::expiries);
+    broker.stats().reloads(this::reloads);
     keys.ifPresent(each -> each.countIn(broker.stats().rejections()));
     if (isShared()) {
       RemoteWatch.useHeartbeats(system, () -> cluster.others(system.address()));
@@ -631,6 +632,13 @@ final class Node {
         backlog::await,
         store::backup,
         this::settingsInEffect);
+  }
+
+  private BrokerStats.Reloads reloads() {
+    return new BrokerStats.Reloads(
+        authenticator.hasUnusableFile(),
+        ClusterAdmin.callersDiffer(cluster.members()),
+        certificates.failures());
   }
 
   private ClusterView.NodeProfile profile() {

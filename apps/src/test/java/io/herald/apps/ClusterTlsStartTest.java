@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.tls.CertificateWatch;
 import io.herald.config.Settings;
+import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -74,6 +75,15 @@ class ClusterTlsStartTest {
               "CN=old in " + ofClients + " expired",
               "CN=server in " + ofServer + " expired")
           .doesNotContain(tls.resolve("cert.pem").toString());
+
+      assertThat(node.text("/metrics")).contains("\nherald_certificate_reload_failed 0");
+      Files.writeString(ofCluster, "broken");
+      Await.until(
+          "the reload fails",
+          () -> node.text("/metrics"),
+          text -> text.contains("\nherald_certificate_reload_failed 1"));
+      assertThat(node.herald("status", "--interval=0s", "--json"))
+          .contains("changed ones are invalid: " + ofCluster);
     } finally {
       node.stop();
     }

@@ -506,12 +506,20 @@ class EveryPortAccessTest {
         "status", "--interval=0", "--server=" + NODES.get(1).http(), "--token=" + TOKENS.get("read")
       };
       Await.until("status warns", () -> herald(status), text -> text.contains("nodes differ"));
+      assertThat(metrics(1))
+          .contains("\nherald_callers_differ 1", "\nherald_callers_reload_failed 0");
       Files.write(FILES.get(1), callers);
       Files.writeString(FILES.get(2), "broken");
       Await.until("status warns", () -> herald(status), text -> text.contains("cannot load"));
+      assertThat(metrics(2)).contains("\nherald_callers_reload_failed 1");
       Files.writeString(FILES.get(2), "# a comment\n" + String.join("\n", callers) + "\n");
       Await.until("the files agree", () -> herald(status), text -> !text.contains("--auth"));
+      assertThat(metrics(1)).contains("\nherald_callers_differ 0");
     }
+  }
+
+  private static String metrics(int node) {
+    return send(NODES.get(node).http(), "admin", "GET /metrics").body();
   }
 
   @Test

@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** A node's statistics for /stats, which any thread can read without querying an actor. */
 public final class BrokerStats {
@@ -46,6 +47,7 @@ public final class BrokerStats {
   private final AtomicLong passivations = new AtomicLong();
   private final int memQueueSize;
   private volatile Supplier<List<CertificateExpiry>> certificates = List::of;
+  private volatile Supplier<Reloads> reloads = () -> new Reloads(false, false, List.of());
   private volatile BooleanSupplier isLoading = () -> false;
   private volatile Supplier<Optional<LeaseMetrics>> leases = Optional::empty;
   private volatile Supplier<BusyTimes> busyTimes = () -> BusyTimes.NONE;
@@ -100,12 +102,34 @@ public final class BrokerStats {
     certificates = source;
   }
 
-  /** A warning for each certificate file that expires soon or has expired. */
+  /**
+   * Whether changes to the callers file and the certificate files have taken effect.
+   *
+   * @param callersFailed whether the callers file is invalid or unreadable
+   * @param callersDiffer whether the reachable nodes admit different callers
+   * @param certificateFailures why changed certificate, key or CA files cannot be loaded
+   */
+  public record Reloads(
+      boolean callersFailed, boolean callersDiffer, List<String> certificateFailures) {}
+
+  public Reloads reloads() {
+    return reloads.get();
+  }
+
+  public void reloads(Supplier<Reloads> source) {
+    reloads = source;
+  }
+
+  /** A warning for each certificate file that expires soon, has expired or cannot be reloaded. */
   public List<String> certificateWarnings() {
     Instant now = NodeClock.instant();
-    return certificates().stream()
-        .filter(each -> each.isNear(now))
-        .map(each -> each.warning(now))
+    return Stream.concat(
+            certificates().stream().filter(each -> each.isNear(now)).map(each -> each.warning(now)),
+            reloads().certificateFailures().stream()
+                .map(
+                    reason ->
+                        "the previous certificate files are still in use, because the changed ones are invalid: "
+                            + reason))
         .toList();
   }
 

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +30,7 @@ public final class CertificateFiles<T> {
   private volatile T newest;
 
   private volatile List<CertificateExpiry> expiries;
+  private volatile Optional<String> failure = Optional.empty();
 
   /** Builds a value, such as a TLS context, from the files. */
   @FunctionalInterface
@@ -75,6 +77,11 @@ public final class CertificateFiles<T> {
     return expiries;
   }
 
+  /** Why the files as they are now cannot be used; empty if they are in use. */
+  Optional<String> failure() {
+    return failure;
+  }
+
   /** Reloads the files if they have changed. */
   synchronized void check() {
     List<byte[]> now = contents();
@@ -82,8 +89,10 @@ public final class CertificateFiles<T> {
       seen = now;
       try {
         load();
+        failure = Optional.empty();
         LOG.info("{}: loaded the changed certificate files; new connections use them", use);
       } catch (TlsFileException | RuntimeException unusable) {
+        failure = Optional.of(String.valueOf(unusable.getMessage()));
         LOG.warn(
             "{}: the changed certificate files cannot be used, keeping the previous ones: {}",
             use,

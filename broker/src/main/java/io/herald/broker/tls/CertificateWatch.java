@@ -46,6 +46,11 @@ public final class CertificateWatch {
     }
   }
 
+  /** Why changed files cannot be loaded, so that their previous content is still in use. */
+  public List<String> failures() {
+    return all.stream().flatMap(files -> files.failure().stream()).distinct().toList();
+  }
+
   /** One entry for each file, as it was last loaded successfully. */
   public List<CertificateExpiry> expiries() {
     return CertificateExpiry.byFile(all.stream().flatMap(files -> files.expiries().stream()));

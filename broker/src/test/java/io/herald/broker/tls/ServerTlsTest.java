@@ -168,11 +168,13 @@ class ServerTlsTest {
               line -> line.contains("cannot be used, keeping the previous ones: " + directory));
       assertThat(shown(tls)).isEqualTo(node.chain().get(0));
       assertThat(watch.expiries()).isNotEmpty().isEqualTo(loaded);
+      assertThat(watch.failures()).singleElement().asString().contains("cert.pem");
 
       TestIdentity renewed = CA.issue("renewed", KeyKind.RSA_2048);
       renewed.writeTo(directory);
       watch.check();
       assertThat(shown(tls)).isEqualTo(renewed.chain().get(0));
+      assertThat(watch.failures()).isEmpty();
     }
   }
 

@@ -81,6 +81,7 @@ public final class NodeMetrics {
     if (!stats.certificates().isEmpty()) {
       scrape.all.add(expiries(stats.certificates()));
     }
+    scrape.addReloads(stats.reloads());
     stats.leases().ifPresent(scrape::addLeases);
     ClusterResponse view = cluster.get();
     scrape.addMembers(view);
@@ -165,6 +166,21 @@ public final class NodeMetrics {
           stats.connectionCounters().open());
       gauge("herald_clients", "NSQ client connections over TCP.", stats.connections().size());
       budgets();
+    }
+
+    void addReloads(BrokerStats.Reloads reloads) {
+      gauge(
+          "herald_callers_reload_failed",
+          "1 while --auth-file is invalid or unreadable, so that revoked tokens may still work.",
+          reloads.callersFailed() ? 1 : 0);
+      gauge(
+          "herald_callers_differ",
+          "1 while the reachable nodes differ in --auth or in the callers that they have loaded.",
+          reloads.callersDiffer() ? 1 : 0);
+      gauge(
+          "herald_certificate_reload_failed",
+          "1 while a changed certificate, key or CA file is invalid, so that the previous one is in use.",
+          reloads.certificateFailures().isEmpty() ? 0 : 1);
     }
 
     private void budgets() {
