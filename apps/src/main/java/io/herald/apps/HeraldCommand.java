@@ -26,6 +26,7 @@ import io.herald.common.text.Printable;
 import io.herald.common.text.Terminal;
 import io.herald.config.HeraldVersion;
 import io.herald.config.Program;
+import io.herald.config.Secrets;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsHelp;
 import io.herald.tools.PipeCommand;
@@ -118,12 +119,16 @@ final class HeraldCommand implements Runnable {
 
   /**
    * Runs a command line and returns the exit code. Commands print names and errors that come from
-   * clients and other servers, so all output is escaped here.
+   * clients and other servers, so all output is escaped here. Errors may quote a misplaced token,
+   * so they are masked like the log.
    */
   static int run(
       RunningNode.Starter starter, PrintStream out, PrintStream err, String... arguments) {
     return execute(
-        starter, Terminal.escaping(out), Terminal.escaping(err), commandFirst(arguments));
+        starter,
+        Terminal.escaping(out),
+        Terminal.escaping(err, Secrets::maskCredentials),
+        commandFirst(arguments));
   }
 
   /** Moves options such as {@code --server} from before the command or subcommand to after it. */

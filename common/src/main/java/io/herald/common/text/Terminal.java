@@ -6,6 +6,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.UnaryOperator;
 
 /** Detects terminals and prevents untrusted text from controlling them. */
 public final class Terminal {
@@ -45,11 +46,16 @@ public final class Terminal {
    * for the program's own escape sequences.
    */
   public static PrintStream escaping(PrintStream target) {
+    return escaping(target, UnaryOperator.identity());
+  }
+
+  /** Like {@link #escaping(PrintStream)}, but first passes each text through {@code filter}. */
+  public static PrintStream escaping(PrintStream target, UnaryOperator<String> filter) {
     return new PrintStream(target, true, StandardCharsets.UTF_8) {
       // In a subclass, println, printf and append all call these methods.
       @Override
       public void print(String text) {
-        target.print(Printable.escaped(String.valueOf(text)));
+        target.print(Printable.escaped(filter.apply(String.valueOf(text))));
       }
 
       @Override
