@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import io.herald.common.file.FileStatus;
 import io.herald.config.NodeSettings;
 import io.herald.config.SettingException;
+import io.herald.config.SettingsLoader;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.tools.StopSignals;
 import java.io.IOException;
@@ -115,6 +116,7 @@ final class LocalClusterCommand implements Callable<Integer> {
   }
 
   private void run() throws IOException, InterruptedException {
+    SettingsLoader.rejectSecurityVariables(System.getenv(), "herald cluster local");
     int offset = portOffset();
     List<LocalClusterNode> nodes =
         IntStream.rangeClosed(1, LocalClusterNode.COUNT)

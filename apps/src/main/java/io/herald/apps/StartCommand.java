@@ -96,6 +96,7 @@ final class StartCommand implements Callable<Integer> {
     List<String> flags = arguments.stream().filter(each -> !each.equals(SUPERVISE)).toList();
     limitDnsCache();
     if (program == Program.HERALD && flags.contains(TestNode.FLAG)) {
+      SettingsLoader.rejectSecurityVariables(environment, "herald start --test");
       try (TestNode node = TestNode.prepare()) {
         test = Optional.of(node);
         environment = node.environment(environment);

@@ -79,16 +79,12 @@ class NsqdFlagsTest {
       statsd-counter-format stats.counters.%s.count
       statsd-gauge-format stats.gauges.%s
       dev-static-dir /tmp
-      http-client-tls-root-ca-file ca.pem
-      http-client-tls-cert cert.pem
-      http-client-tls-key key.pem
       """;
 
   private static final List<String> SWITCHES =
       List.of(
           "verbose",
           "worker-id",
-          "http-client-tls-insecure-skip-verify",
           "statsd-mem-stats",
           "statsd-exclude-ephemeral",
           "tls-required",

@@ -168,6 +168,8 @@ class OutgoingTlsTest {
   void theClientVerifiesItsLookup() throws Exception {
     assertThat(receivedOnlyIfVerified(() -> new Lookup("https://" + address, trusting()).topics()))
         .contains("GET /topics");
+    Lookup strict = new Lookup("https://" + address, trusting().with("tls_min_version", "tls1.3"));
+    assertThat(received("", "TLSv1.2", strict::topics)).isEmpty();
   }
 
   @Test

@@ -130,7 +130,10 @@ public final class ClientSettings {
    */
   public static final Setting<Integer> SAMPLE_RATE = whole("sample_rate", 0, 0, 99);
 
-  /** Whether to use TLS. */
+  /**
+   * Whether to use TLS. Unlike in go-nsq, changing any other TLS setting turns it on, unless it is
+   * set to false.
+   */
   public static final Setting<Boolean> TLS_V1 = flag("tls_v1", false);
 
   /** The TLS context to use instead of the certificate files below. */
@@ -355,6 +358,9 @@ public final class ClientSettings {
   public <T> ClientSettings with(Setting<T> setting, T value) {
     Map<Setting<?>, Object> changed = new HashMap<>(values);
     changed.put(setting, setting.checked(value));
+    if (setting.name.startsWith("tls_") && !value.equals(setting.defaultValue)) {
+      changed.putIfAbsent(TLS_V1, true);
+    }
     return new ClientSettings(changed);
   }
 

@@ -3,6 +3,7 @@ package io.herald.client;
 import static io.herald.client.ClientSettings.AUTH_SECRET;
 import static io.herald.client.ClientSettings.LOOKUPD_POLL_TIMEOUT;
 import static io.herald.client.ClientSettings.TLS_INSECURE_SKIP_VERIFY;
+import static io.herald.client.ClientSettings.TLS_V1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -32,7 +33,8 @@ import javax.net.ssl.SSLSocketFactory;
 
 /**
  * Queries one nsqlookupd or Herald node for topics and brokers, using the nsqlookupd HTTP API. The
- * TLS settings apply to {@code https://} addresses regardless of {@code tls_v1}.
+ * TLS settings apply to {@code https://} addresses regardless of {@code tls_v1}. Other addresses
+ * use plain HTTP, because nsqlookupd has no TLS, and get no secret if {@code tls_v1} is set.
  */
 public final class Lookup {
   private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -205,7 +207,7 @@ public final class Lookup {
     http.setConnectTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
     http.setReadTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
     http.setRequestProperty("Accept", "application/vnd.nsq; version=1.0");
-    String secret = settings.value(AUTH_SECRET).value();
+    String secret = withholdsSecret() ? "" : settings.value(AUTH_SECRET).value();
     if (secret.lines().count() == 1) { // the JDK would quote any other in an exception
       http.setRequestProperty("Authorization", "Bearer " + secret.strip());
     }
@@ -217,9 +219,17 @@ public final class Lookup {
     return http;
   }
 
+  private boolean withholdsSecret() {
+    return settings.value(TLS_V1) && !address.getScheme().equals("https");
+  }
+
   /** The error reported by the lookup, such as UNAUTHORIZED. */
-  private static String reason(HttpURLConnection http) throws IOException {
+  private String reason(HttpURLConnection http) throws IOException {
     try (InputStream answer = http.getErrorStream()) {
+      if (http.getResponseCode() == HttpURLConnection.HTTP_UNAUTHORIZED && withholdsSecret()) {
+        return ": with TLS, the token is not sent over plain HTTP; use https://"
+            + address.getRawAuthority();
+      }
       return answer == null
           ? ""
           : ": " + Printable.of(new String(answer.readNBytes(REASON_BYTES_MAX), UTF_8).strip());

@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import io.herald.common.http.ForwardingSocketFactory;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.common.tls.KeyPairs;
 import java.io.ByteArrayInputStream;
@@ -72,10 +73,7 @@ public final class TlsFiles {
                 .getSocketFactory()
                 .createSocket(plain, broker.getHostString(), broker.getPort(), true);
     SSLParameters parameters = encrypted.getSSLParameters();
-    parameters.setProtocols(
-        settings.value(TLS_MIN_VERSION).equals("tls1.3")
-            ? new String[] {"TLSv1.3"}
-            : new String[] {"TLSv1.2", "TLSv1.3"});
+    parameters.setProtocols(protocols(settings));
     if (!settings.value(TLS_INSECURE_SKIP_VERIFY)) {
       parameters.setEndpointIdentificationAlgorithm("HTTPS");
     }
@@ -84,9 +82,21 @@ public final class TlsFiles {
     return encrypted;
   }
 
-  /** The sockets for HTTPS requests, which use the same certificates. */
-  static SSLSocketFactory sockets(ClientSettings settings) throws IOException {
-    return wanted(settings).getSocketFactory();
+  /** The sockets for HTTPS requests, which use the same certificates and versions. */
+  public static SSLSocketFactory sockets(ClientSettings settings) throws IOException {
+    return new ForwardingSocketFactory(wanted(settings).getSocketFactory()) {
+      @Override
+      protected Socket configured(Socket socket) {
+        ((SSLSocket) socket).setEnabledProtocols(protocols(settings));
+        return socket;
+      }
+    };
+  }
+
+  private static String[] protocols(ClientSettings settings) {
+    return settings.value(TLS_MIN_VERSION).equals("tls1.3")
+        ? new String[] {"TLSv1.3"}
+        : new String[] {"TLSv1.2", "TLSv1.3"};
   }
 
   private static SSLContext wanted(ClientSettings settings) throws IOException {

@@ -48,11 +48,23 @@ public final class TopicReader {
    * @param nodes comma-separated HTTP addresses (host:port or URLs) of nodes in one cluster, which
    *     are tried in turn
    * @param settings the client settings, of which only the TLS settings and {@code auth_secret}
-   *     apply
+   *     apply. With TLS, host:port means HTTPS.
+   * @throws IllegalArgumentException if an address is invalid, or has {@code http://} despite TLS
    */
   public TopicReader(String nodes, String topic, ClientSettings settings) {
-    this.nodes = Stream.of(nodes.split(",")).map(node -> new Lookup(node, settings)).toList();
+    this.nodes =
+        Stream.of(nodes.split(",")).map(node -> new Lookup(url(node, settings), settings)).toList();
     this.topic = topic.replace("#", "%23"); // all other characters are URL-safe
+  }
+
+  private static String url(String node, ClientSettings settings) {
+    if (!settings.value(ClientSettings.TLS_V1)) {
+      return node;
+    }
+    if (node.startsWith("http://")) {
+      throw new IllegalArgumentException(node + " is plain HTTP, but TLS is set; use https://");
+    }
+    return node.contains("://") ? node : "https://" + node;
   }
 
   /**

@@ -3,7 +3,9 @@ package io.herald.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsParameters;
 import com.sun.net.httpserver.HttpsServer;
@@ -12,6 +14,8 @@ import io.herald.testkit.tls.TestCertificates;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import javax.net.ssl.SSLParameters;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -71,6 +75,43 @@ class LookupTest {
   @Test
   void httpsUsesTheConfiguredCertificates() throws Exception {
     assertThat(lookup("https://", complete).brokersOf("orders")).containsExactly("broker:4150");
+  }
+
+  @Test
+  void aClientWithTlsSendsNoTokenOverPlainHttp() throws Exception {
+    List<String> received = new CopyOnWriteArrayList<>();
+    HttpServer plain =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    plain.createContext(
+        "/",
+        exchange -> {
+          received.add(String.valueOf(exchange.getRequestHeaders().getFirst("Authorization")));
+          exchange.sendResponseHeaders(401, -1);
+          exchange.close();
+        });
+    plain.start();
+    try {
+      String address = "127.0.0.1:" + plain.getAddress().getPort();
+      ClientSettings settings = trusting.with("auth_secret", "sesame");
+      assertThatIOException()
+          .isThrownBy(new Lookup(address, settings)::topics)
+          .withMessageEndingWith("use https://" + address);
+      assertThatIOException()
+          .isThrownBy(new Lookup(address, settings.with("tls_v1", "false"))::topics);
+      assertThat(received).containsExactly("null", "Bearer sesame");
+    } finally {
+      plain.stop(0);
+    }
+  }
+
+  @Test
+  void aReaderWithTlsUsesOnlyHttps() {
+    String address = "127.0.0.1:" + server.getAddress().getPort();
+    assertThatIOException()
+        .isThrownBy(new TopicReader(address, "t", complete)::partitions)
+        .withMessageContaining("returned 404");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> new TopicReader("http://" + address, "t", complete));
   }
 
   @Test

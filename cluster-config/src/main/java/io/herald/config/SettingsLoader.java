@@ -56,11 +56,22 @@ public final class SettingsLoader {
   private static final Set<Setting<?>> DEFAULT_IF_EMPTY =
       Set.of(BrokerSettings.BROADCAST_ADDRESS, NodeSettings.DATA_PATH);
 
+  /** The names of the settings that protect a server from its clients, and their misspellings. */
+  private static final Pattern SECURITY =
+      Pattern.compile(
+          "(http-client-)?tls(-.*)?|auth(-.*)?|admin-users?|acl-http-header|allow-config-from-cidr");
+
+  private static final List<String> CLUSTER_SECURITY =
+      List.of("cluster-secret", "cluster-tls-path");
+
+  private final Program program;
   private final Map<String, Object> valuesByName = new HashMap<>();
   private final Map<String, SettingOrigin> originsByName = new HashMap<>();
   private final List<String> warnings = new ArrayList<>();
 
-  private SettingsLoader() {}
+  private SettingsLoader(Program program) {
+    this.program = program;
+  }
 
   /** Loads the settings for {@link Program#HERALD}. */
   public static LoadedSettings load(List<String> arguments, Map<String, String> environment) {
@@ -73,13 +84,16 @@ public final class SettingsLoader {
    */
   public static LoadedSettings load(
       Program program, List<String> arguments, Map<String, String> environment) {
-    SettingsLoader loader = new SettingsLoader();
+    SettingsLoader loader = new SettingsLoader(program);
     List<GivenValue> flags = FlagSource.read(program, arguments);
     List<GivenValue> variables = EnvironmentSource.read(environment);
+    if (program == Program.NSQADMIN) {
+      EnvironmentSource.rejectClientSecurity(environment);
+    }
     flags.forEach(loader::take);
-    variables.forEach(loader::take);
+    variables.forEach(loader::takeNodeSetting);
     named(CONFIG, flags, variables)
-        .ifPresent(given -> readConfig(given, loader.warnings).forEach(loader::take));
+        .ifPresent(given -> readConfig(given, loader.warnings).forEach(loader::takeNodeSetting));
     named(NSQD_CONFIG, flags, variables)
         .ifPresent(
             given -> NsqdTomlSource.read(program, given, loader.warnings).forEach(loader::take));
@@ -93,6 +107,47 @@ public final class SettingsLoader {
       loader.announceClusterAddress();
     }
     return loader.loaded();
+  }
+
+  /**
+   * Throws a SettingException if a command that reads no variables would ignore one for security.
+   */
+  public static void rejectSecurityVariables(Map<String, String> environment, String command) {
+    environment.forEach(
+        (key, text) -> {
+          if (key.startsWith(EnvironmentSource.PREFIX)
+              && isSecurity(EnvironmentSource.name(key), text)) {
+            throw new SettingException(
+                "%s (environment): %s takes settings only from flags; unset this variable"
+                    .formatted(key, command));
+          }
+        });
+  }
+
+  private static boolean isSecurity(String name, String text) {
+    return SECURITY.matcher(name).matches() && !text.matches("(?i)|none|false");
+  }
+
+  /** The message omits the value, which may be a secret. */
+  private static SettingException unsupported(
+      String written, SettingOrigin origin, String program) {
+    return new SettingException(
+        "%s (%s): %s does not support this security setting; remove it, or see herald start --help-all"
+            .formatted(written, origin, program));
+  }
+
+  /**
+   * Takes a value from a source that uses a node's names, which the other programs only partly
+   * support.
+   */
+  private void takeNodeSetting(GivenValue given) {
+    boolean isSecurity =
+        isSecurity(given.name(), given.text())
+            || (CLUSTER_SECURITY.contains(given.name()) && !given.text().isEmpty());
+    if (isSecurity && program.setting(given.name()).isEmpty()) {
+      throw unsupported(given.written(), given.origin(), program.word());
+    }
+    take(given);
   }
 
   /** Reads a Herald or nsqd config file, because nsqd's flag has the same name. */
@@ -375,7 +430,7 @@ public final class SettingsLoader {
       for (Map.Entry<String, String> variable : new TreeMap<>(environment).entrySet()) {
         String key = variable.getKey();
         if (key.startsWith(PREFIX) && !LAUNCHER.contains(key) && !COMMANDS.matcher(key).matches()) {
-          String name = key.substring(PREFIX.length()).toLowerCase(Locale.ROOT).replace('_', '-');
+          String name = name(key);
           if (SettingTable.byEnvironment(key).isPresent() || UnusedFlag.byName(name).isPresent()) {
             given.add(
                 new GivenValue(
@@ -386,6 +441,22 @@ public final class SettingsLoader {
         }
       }
       return given;
+    }
+
+    static String name(String key) {
+      return key.substring(PREFIX.length()).toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    /** nsqadmin calls nodes as the commands do, but has its own flags for TLS, and no token. */
+    static void rejectClientSecurity(Map<String, String> environment) {
+      environment.forEach(
+          (key, text) -> {
+            if (COMMANDS.matcher(key).matches()
+                && !key.equals("HERALD_SERVER")
+                && !text.isEmpty()) {
+              throw unsupported(key, SettingOrigin.ENVIRONMENT, Program.NSQADMIN.word());
+            }
+          });
     }
 
     private static List<String> texts(String name, String value) {
@@ -531,6 +602,10 @@ public final class SettingsLoader {
           given.add(new GivenValue(setting.get().name(), key, texts(setting.get(), value), origin));
         } else {
           String original = program == Program.HERALD ? "nsqd" : program.word();
+          String name = key.replace('_', '-');
+          if (isSecurity(name, String.valueOf(value)) || CLUSTER_SECURITY.contains(name)) {
+            throw unsupported(key, origin, "the config file of " + original);
+          }
           warnings.add(
               "%s (%s): ignored, because %s has no such key".formatted(key, origin, original));
         }

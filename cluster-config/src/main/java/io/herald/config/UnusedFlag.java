@@ -33,10 +33,6 @@ final class UnusedFlag {
           tune("statsd-counter-format", OWN_GRAPHS),
           tune("statsd-gauge-format", OWN_GRAPHS),
           tune("dev-static-dir", "it is only for nsqadmin development"),
-          tune("http-client-tls-root-ca-file", "use --tls-root-ca-file"),
-          tune("http-client-tls-cert", "the console forwards the user's token to the nodes"),
-          tune("http-client-tls-key", "the console forwards the user's token to the nodes"),
-          flip("http-client-tls-insecure-skip-verify", "use --tls-root-ca-file"),
           flip("verbose", "use --log-level=debug"),
           flip("worker-id", "use --node-id"));
 

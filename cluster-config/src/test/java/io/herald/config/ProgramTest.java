@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -41,6 +42,47 @@ class ProgramTest {
         .hasMessage("unknown flag --mem-queue-size: nsqlookupd --help lists all flags");
     assertThatThrownBy(() -> load(Program.NSQLOOKUPD, "--tcp-address=x"))
         .hasMessageStartingWith("--tcp-address=x (flag): must be host:port");
+  }
+
+  @Test
+  void noProgramIgnoresASecuritySetting() throws Exception {
+    List<Setting<?>> settings = new ArrayList<>(Setting.of(TlsSettings.class));
+    settings.addAll(
+        List.of(
+            AuthSettings.AUTH,
+            AuthSettings.AUTH_FILE,
+            AuthSettings.AUTH_HTTP_ADDRESS,
+            ClusterSettings.CLUSTER_SECRET));
+    for (Program program : List.of(Program.NSQLOOKUPD, Program.NSQADMIN)) {
+      for (Setting<?> setting : settings) {
+        Path toml =
+            Files.writeString(
+                directory.resolve("toml"), setting.name().replace('-', '_') + " = \"x\"");
+        Path hocon =
+            Files.writeString(directory.resolve("hocon"), "herald." + setting.name() + ": x");
+        for (Map<String, String> environment :
+            List.of(
+                Map.of(setting.environmentName(), "x"),
+                Map.of("HERALD_NSQD_CONFIG", toml.toString()),
+                Map.of("HERALD_CONFIG", hocon.toString()))) {
+          assertThatThrownBy(() -> SettingsLoader.load(program, List.of(), environment))
+              .hasMessageContaining(program.word() + " does not support this security setting");
+        }
+      }
+    }
+    Path file = Files.writeString(directory.resolve("nsqd"), "tls_cert = \"\"\nauth = \"token\"");
+    assertThatThrownBy(() -> load(Program.NSQD, "--config=" + file))
+        .hasMessageStartingWith("auth (");
+    assertThatThrownBy(
+            () -> SettingsLoader.load(Program.NSQADMIN, List.of(), Map.of("HERALD_TOKEN", "x")))
+        .hasMessageStartingWith("HERALD_TOKEN (environment): nsqadmin does not");
+    assertThatThrownBy(
+            () -> SettingsLoader.rejectSecurityVariables(Map.of("HERALD_AUTH", "token"), "it"))
+        .hasMessageStartingWith("HERALD_AUTH (environment): it takes");
+    assertThat(
+            SettingsLoader.load(Program.NSQLOOKUPD, List.of(), Map.of("HERALD_AUTH", "none"))
+                .warnings())
+        .isEmpty();
   }
 
   @Test

@@ -36,6 +36,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
@@ -116,7 +117,22 @@ record PipeText(Input input, List<Step> steps, Output output) {
           ? new ParameterException(command, "expected 'from … then … to …'; see herald pipe --help")
           : unknown(command, "to", OUTPUTS);
     }
+    if (Stream.concat(inputs.stream(), Stream.of(output))
+        .noneMatch(ServerOptions.User.class::isInstance)) {
+      requireNoSecurityFlags(command);
+    }
     return new PipeText(MergedInput.of(inputs), steps, output);
+  }
+
+  private static void requireNoSecurityFlags(CommandLine command) {
+    try {
+      if (command.getMixins().get(ServerOptions.MIXIN) instanceof ServerOptions ofPipe) {
+        ofPipe.requireNoSecurityFlags(
+            "this pipe has no topic; other inputs and outputs have their own options");
+      }
+    } catch (IllegalArgumentException wrong) {
+      throw new ParameterException(command, wrong.getMessage(), wrong);
+    }
   }
 
   /**

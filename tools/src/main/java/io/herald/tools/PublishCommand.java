@@ -86,8 +86,7 @@ final class PublishCommand extends Tool {
     byte[] separator = delimiter.getBytes(UTF_8);
     require(separator.length == 1, "--delimiter must be a single byte");
     to.check();
-    ClientSettings settings =
-        BrokerOptions.with(ClientSettings.DEFAULTS.with(USER_AGENT, name()), options);
+    ClientSettings settings = to.connect(ClientSettings.DEFAULTS.with(USER_AGENT, name()), options);
     connect(settings);
     signals = StopSignals.install();
     signals.started();

@@ -1,14 +1,17 @@
 package io.herald.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.MergedInput;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.source.FilesInput;
 import io.herald.tools.step.FilterStep;
 import io.herald.tools.step.LimitStep;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
@@ -43,6 +46,43 @@ class PipeTextTest {
         .hasMessage("elasticsearch: unknown option --ulr=http://search:9200");
     assertThatThrownBy(() -> parse("from stdin then limit 1 from stdin to stdout"))
         .hasMessageContaining("but found: from");
+  }
+
+  /** Fails for a new part with TLS options until it has a line here. */
+  @Test
+  void aPartWithoutTlsRejectsEachOfItsTlsOptions() {
+    Map<String, String> plain =
+        Map.of(
+            "from topic", "from topic t --server=http://a OPTION to null",
+            "from syslog", "from syslog --tcp=:1 OPTION to null",
+            "to topic", "from stdin to topic t --server=http://a OPTION",
+            "to http", "from stdin to http --post=http://a OPTION",
+            "to elasticsearch", "from stdin to elasticsearch --url=http://a OPTION",
+            "to otlp", "from stdin to otlp --url=http://a OPTION",
+            "to syslog", "from stdin to syslog --tcp=a:1 OPTION");
+    for (var parts : List.of(PipeText.INPUTS, PipeText.OUTPUTS)) {
+      for (var each : parts) {
+        CommandLine part = PartOptions.commandLine(each.get());
+        String name = (each.get() instanceof Input ? "from " : "to ") + part.getCommandName();
+        for (String option : part.getCommandSpec().optionsMap().keySet()) {
+          if (option.startsWith("--tls-")) {
+            assertThat(plain).containsKey(name);
+            assertThatThrownBy(
+                    parse(plain.get(name).replace("OPTION", option + "=f"))::check,
+                    "%s %s",
+                    name,
+                    option)
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageContaining("--tls");
+          }
+        }
+      }
+    }
+    String kafka =
+        "from stdin to kafka --bootstrap-server=a:1 --kafka-opt=ssl.truststore.location=f";
+    assertThatThrownBy(parse(kafka)::check).hasMessageEndingWith("security.protocol with SSL");
+    assertThatCode(parse(kafka + " --kafka-opt=security.protocol=SASL_SSL")::check)
+        .doesNotThrowAnyException();
   }
 
   @Test

@@ -68,6 +68,7 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
       server.require(dataPath != null, "--standalone needs --data-path");
       server.require(
           lost.isEmpty() && !executes, "--standalone cannot be used with --lost or --execute");
+      server.requireNoSecurityFlags("--standalone");
       new StandaloneRecovery(out, dataPath, acceptsDamage).run();
       return 0;
     }

@@ -53,6 +53,15 @@ class HttpOptions {
         : KeyMaterial.context(certificate.get(), server.key().orElseThrow(), trust);
   }
 
+  /** Rejects the token and TLS flags together with an option that contacts no node. */
+  final void requireNoSecurityFlags(String option) {
+    try {
+      server.requireNoSecurityFlags(option + " contacts none");
+    } catch (IllegalArgumentException wrong) {
+      throw new ParameterException(spec.commandLine(), wrong.getMessage(), wrong);
+    }
+  }
+
   /** Rejects the command line with this message unless the condition is true. */
   final void require(boolean condition, String problem) {
     if (!condition) {

@@ -160,6 +160,7 @@ public final class TopicCommand extends CommandGroup {
     for (Map.Entry<String, JsonNode> wanted : declarations(file).properties()) {
       topics.put(Subject.topic(spec, wanted.getKey()), wanted.getValue());
     }
+    var unused = node.client(); // invalid options are a usage error, not a failure of each topic
     List<NodeException> failures = new ArrayList<>();
     for (Map.Entry<Subject, JsonNode> wanted : topics.entrySet()) {
       try {

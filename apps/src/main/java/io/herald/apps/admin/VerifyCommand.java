@@ -93,6 +93,9 @@ public final class VerifyCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
+    if (dataPath != null) {
+      node.requireNoSecurityFlags("--data-path");
+    }
     try {
       if (replicas) {
         return verifyReplicas();

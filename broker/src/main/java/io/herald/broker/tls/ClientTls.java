@@ -40,14 +40,22 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
   public static Supplier<ClientTls> ofClient(
       TlsSettings settings, boolean isUnverified, CertificateWatch watch) throws TlsFileException {
     if (isUnverified) {
-      ClientTls fixed = of(KeyMaterial.context(KeyMaterial.trustAll()), settings);
-      return () -> fixed;
+      return watch.add(CertificateFiles.of("Outgoing TLS", settings, () -> unverified(settings)));
     }
     return watch.add(
         CertificateFiles.of(
             "Outgoing TLS",
             settings,
             () -> settings.tlsCert().isEmpty() ? of(settings) : withCertificate(settings)));
+  }
+
+  private static ClientTls unverified(TlsSettings settings) throws TlsFileException {
+    TrustManager[] all = KeyMaterial.trustAll();
+    return of(
+        settings.tlsCert().isEmpty()
+            ? KeyMaterial.context(all)
+            : KeyMaterial.context(Path.of(settings.tlsCert()), Path.of(settings.tlsKey()), all),
+        settings);
   }
 
   private static ClientTls of(SSLContext context, TlsSettings settings) {

@@ -140,6 +140,7 @@ class ClientTest {
     ClientSettings settings =
         DEFAULTS
             .with(MAX_IN_FLIGHT, 500)
+            .with("tls_v1", "false")
             .with("tls_root_ca_file", directory.resolve("ca.pem").toString());
     for (String layer : transport.split(" ", -1)) {
       settings = layer.isEmpty() ? settings : settings.with(layer, "true");

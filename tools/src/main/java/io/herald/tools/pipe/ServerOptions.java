@@ -8,6 +8,7 @@ import io.herald.protocol.name.ServerAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Matcher;
@@ -87,7 +88,8 @@ public final class ServerOptions {
 
     @Option(
         names = "--tls",
-        description = "Use HTTPS for addresses without a scheme; implied by the options below.")
+        description =
+            "Use TLS, and HTTPS for addresses without a scheme; implied by the options below.")
     private boolean tls;
 
     @Option(
@@ -121,7 +123,8 @@ public final class ServerOptions {
     this(System.getenv());
   }
 
-  ServerOptions(Map<String, String> environment) {
+  /** Takes the variables from this map instead of the process's environment. */
+  public ServerOptions(Map<String, String> environment) {
     this.environment = environment;
   }
 
@@ -149,16 +152,43 @@ public final class ServerOptions {
     Optional<String> flag = flag(it -> it.server == null ? it.formerServer : it.server);
     String text = flag.or(() -> variable("HERALD_SERVER")).orElse("127.0.0.1");
     String source = (flag.isPresent() ? "--server=" : "HERALD_SERVER=") + text;
-    boolean isTls = flags.tls || outer.tls || rootCaFile().isPresent() || certificate().isPresent();
+    boolean isTls = hasTlsOption();
     return Stream.of(text.split(",", -1)).map(each -> parse(each.strip(), isTls, source)).toList();
   }
 
-  private static Server parse(String text, boolean isTlsByDefault, String source) {
+  private boolean hasTlsOption() {
+    return certificate().isPresent() || rootCaFile().isPresent() || flags.tls || outer.tls;
+  }
+
+  /** Whether connections to brokers need TLS, also those to an NSQ address. */
+  public boolean isTls() {
+    return hasTlsOption() || servers().stream().anyMatch(Server::isTls);
+  }
+
+  /**
+   * Rejects the token and TLS flags of a command that does not connect to a node.
+   *
+   * @param reason completes the message
+   */
+  public void requireNoSecurityFlags(String reason) {
+    boolean hasValue =
+        Stream.of(flags.token, flags.tokenFile, flags.rootCaFile, flags.certificate, flags.key)
+            .anyMatch(Objects::nonNull);
+    require(
+        !flags.tls && !hasValue,
+        "the token and TLS options are for connections to a node, but " + reason);
+  }
+
+  private static Server parse(String text, boolean hasTlsOption, String source) {
     String problem = source + ": must be an http:// or https:// URL without a path, or HOST[:PORT]";
     Matcher parts = ADDRESS.matcher(text);
     require(parts.matches() && (!parts.group(2).isEmpty() || parts.group(3) != null), problem);
     String scheme = parts.group(1);
-    boolean isTls = scheme == null ? isTlsByDefault : scheme.equalsIgnoreCase("https");
+    boolean isTls = scheme == null ? hasTlsOption : scheme.equalsIgnoreCase("https");
+    require(
+        isTls || !hasTlsOption,
+        source
+            + ": http:// cannot be combined with --tls, a CA file or a client certificate; use https://");
     int standard = scheme == null ? (isTls ? 4152 : 4151) : (isTls ? 443 : 80);
     int port = parts.group(3) == null ? standard : Integer.parseInt(parts.group(3));
     require(port > 0 && port <= ServerAddress.PORT_MAX, problem);
@@ -172,8 +202,7 @@ public final class ServerOptions {
       token =
           token(flags.token, flags.tokenFile)
               .or(() -> token(outer.token, outer.tokenFile))
-              .or(() -> variable("HERALD_TOKEN").map(Secret::of))
-              .or(() -> variable("HERALD_TOKEN_FILE").map(file -> read("HERALD_TOKEN_FILE", file)))
+              .or(this::tokenInEnvironment)
               .map(
                   secret ->
                       secret.requiring(
@@ -182,6 +211,15 @@ public final class ServerOptions {
               .orElse(Secret.NONE);
     }
     return token;
+  }
+
+  private Optional<Secret> tokenInEnvironment() {
+    Optional<String> text = variable("HERALD_TOKEN");
+    Optional<String> file = variable("HERALD_TOKEN_FILE");
+    require(
+        text.isEmpty() || file.isEmpty(),
+        "HERALD_TOKEN and HERALD_TOKEN_FILE are mutually exclusive");
+    return text.map(Secret::of).or(() -> file.map(path -> read("HERALD_TOKEN_FILE", path)));
   }
 
   private static Optional<Secret> token(String text, String file) {
@@ -219,7 +257,7 @@ public final class ServerOptions {
   /** Adds the token and TLS to the settings of a producer or consumer. */
   public ClientSettings applyTo(ClientSettings settings) {
     ClientSettings all = settings.with(ClientSettings.AUTH_SECRET, token());
-    if (servers().stream().noneMatch(Server::isTls)) {
+    if (!isTls()) {
       return all;
     }
     return all.with(ClientSettings.TLS_V1, true)

@@ -155,7 +155,7 @@ public final class ElasticsearchOutput implements Output {
   @Override
   public void check() throws IOException {
     require(user == null || apiKey == null, "use --user or --api-key, not both");
-    urls.forEach(HttpTargets::check);
+    urls.forEach(url -> HttpTargets.check(url, authority));
     if (apiKey != null) {
       authorization = "ApiKey " + secret(apiKey);
     } else if (user != null) {

@@ -194,8 +194,8 @@ public final class HttpOutput implements Output {
     require(!contentType.isEmpty(), "--content-type requires a value when used");
     headers.forEach(HttpOutput::header);
     require(HEADER_TEXT.matcher(contentType).matches(), "--content-type must be one line of ASCII");
-    posts.forEach(HttpTargets::check);
-    gets.forEach(url -> HttpTargets.check(url.replace(BODY, "").replace("%%", "%")));
+    posts.forEach(url -> HttpTargets.check(url, authority));
+    gets.forEach(url -> HttpTargets.check(url.replace(BODY, "").replace("%%", "%"), authority));
   }
 
   @Override

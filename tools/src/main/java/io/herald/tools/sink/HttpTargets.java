@@ -1,5 +1,7 @@
 package io.herald.tools.sink;
 
+import static io.herald.tools.pipe.PartOptions.require;
+
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
 import io.herald.common.http.HttpUrl;
@@ -12,6 +14,7 @@ import java.nio.channels.UnresolvedAddressException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
@@ -41,13 +44,19 @@ final class HttpTargets {
     this.prefersFast = prefersFast;
   }
 
-  /** Throws IllegalArgumentException if the address is not an HTTP URL. */
-  static void check(String address) {
+  /**
+   * Throws IllegalArgumentException if the address is not an HTTP URL, or would not use the CA file
+   * {@code authority}, which may be null.
+   */
+  static void check(String address, Path authority) {
     try {
       HttpUrl.of(address);
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(address + " " + e.getMessage(), e);
     }
+    require(
+        authority == null || address.toLowerCase(Locale.ROOT).startsWith("https://"),
+        "--tls-root-ca-file needs an https:// URL");
   }
 
   /** {@code authority} is a PEM file with the CAs to trust; null selects the JVM trust store. */

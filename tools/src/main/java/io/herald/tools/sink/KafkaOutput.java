@@ -1,5 +1,6 @@
 package io.herald.tools.sink;
 
+import static io.herald.tools.pipe.PartOptions.require;
 import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -83,8 +85,23 @@ public final class KafkaOutput extends BlockingOutput {
   private JsonPath keyPath;
   private KafkaProducer<byte[], byte[]> producer;
 
+  /** Kafka silently ignores the settings of a layer that {@code security.protocol} leaves out. */
+  @Override
+  public void check() {
+    String protocol = settings.getOrDefault("security.protocol", "").toLowerCase(Locale.ROOT);
+    for (String name : settings.keySet()) {
+      for (String layer : List.of("ssl", "sasl")) {
+        require(
+            !name.startsWith(layer + ".") || protocol.contains(layer),
+            "--kafka-opt=%s needs a --kafka-opt=security.protocol with %s"
+                .formatted(name, layer.toUpperCase(Locale.ROOT)));
+      }
+    }
+  }
+
   @Override
   public void open() {
+    check();
     keyPath = key == null ? null : JsonPath.parse(key);
     producer = newProducer();
   }

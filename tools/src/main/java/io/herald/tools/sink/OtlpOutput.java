@@ -120,7 +120,7 @@ public final class OtlpOutput implements Output {
 
   @Override
   public void check() {
-    HttpTargets.check(url);
+    HttpTargets.check(url, authority);
     require(parallel > 0, "--parallel must be positive");
     require(timeout.compareTo(Duration.ZERO) > 0, "--timeout must be positive");
     fixedHeaders = headers.stream().map(HttpOutput::header).toList();

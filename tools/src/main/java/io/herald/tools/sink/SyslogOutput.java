@@ -194,6 +194,11 @@ public final class SyslogOutput extends BlockingOutput {
     require(
         Stream.of(udp, tcp, tls).filter(Objects::nonNull).count() == 1,
         "one of --udp, --tcp and --tls required");
+    require(
+        tls != null || Stream.of(authority, certificate, key).allMatch(Objects::isNull),
+        "--tls-root-ca-file, --tls-cert and --tls-key need --tls=HOST:PORT");
+    require(
+        (certificate == null) == (key == null), "--tls-cert and --tls-key must be given together");
     facilities = new Priority("facility", SyslogMessage.FACILITIES, facility, facilityField);
     severities = new Priority("severity", SEVERITIES, severity, severityField);
     if (tls != null) {

@@ -1,5 +1,6 @@
 package io.herald.tools.source;
 
+import static io.herald.client.ClientSettings.TLS_V1;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
@@ -15,7 +16,10 @@ import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The addresses of brokers or lookup services, with the flags of the NSQ utilities. */
+/**
+ * The addresses of brokers or lookup services, with the flags of the NSQ utilities. Every command
+ * gets its client settings from {@link #connect}, which applies the token and TLS.
+ */
 public final class BrokerOptions {
   /** The help text for {@code --consumer-opt} and {@code --producer-opt}. */
   public static final String SETTING_HELP =
@@ -72,14 +76,28 @@ public final class BrokerOptions {
     return server != null && brokers.isEmpty() && lookups.isEmpty();
   }
 
-  /** Uses the server as the lookup, so that topics can be listed. */
+  /** The token and TLS for any address. An NSQ tool has only the environment variables. */
+  private ServerOptions security() {
+    return server().orElseGet(ServerOptions::new);
+  }
+
+  /**
+   * Like {@link #connect}, but always uses the server as the lookup, so that topics can be listed.
+   */
   ClientSettings connectToLookups(ClientSettings defaults, List<String> options) {
-    if (!usesServer()) {
-      return with(defaults, options);
+    if (usesServer()) {
+      isConnected = true;
+      server.servers().forEach(each -> lookups.add(each.url()));
     }
-    isConnected = true;
-    server.servers().forEach(each -> lookups.add(each.url()));
-    return with(server.applyTo(defaults), options);
+    ClientSettings secured = security().applyTo(defaults);
+    if (server != null && lookups.stream().anyMatch(address -> address.startsWith("https://"))) {
+      secured = secured.with(TLS_V1, true);
+    }
+    ClientSettings settings = with(secured, options);
+    if (secured.value(TLS_V1) && settings.value(TLS_V1)) { // tls_v1 alone does not, as in go-nsq
+      lookups.replaceAll(address -> address.contains("://") ? address : "https://" + address);
+    }
+    return settings;
   }
 
   /**
@@ -133,8 +151,11 @@ public final class BrokerOptions {
 
   /** Rejects invalid combinations, with the same messages as the NSQ utilities. */
   public void check() {
-    if (usesServer()) {
+    if (server != null) {
       var unused = server.applyTo(ClientSettings.DEFAULTS);
+    }
+    if (usesServer()) {
+      var unusedServers = server.servers();
       return;
     }
     require(
@@ -149,7 +170,7 @@ public final class BrokerOptions {
   }
 
   /** Applies {@code --consumer-opt} or {@code --producer-opt} values to the settings. */
-  public static ClientSettings with(ClientSettings settings, List<String> options) {
+  static ClientSettings with(ClientSettings settings, List<String> options) {
     ClientSettings changed = settings;
     for (String option : options) {
       int comma = option.indexOf(',');

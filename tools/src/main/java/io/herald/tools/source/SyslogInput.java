@@ -158,6 +158,9 @@ public final class SyslogInput implements Input {
     require(
         tls == null || (certificate != null && key != null),
         "--tls needs --tls-cert and --tls-key");
+    require(
+        tls != null || (certificate == null && key == null && clientAuthority == null),
+        "--tls-cert, --tls-key and --tls-client-ca need --tls=HOST:PORT");
   }
 
   @Override

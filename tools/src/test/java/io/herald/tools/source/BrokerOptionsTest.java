@@ -9,7 +9,10 @@ import io.herald.tools.pipe.ServerOptions;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 
 class BrokerOptionsTest {
@@ -27,6 +30,29 @@ class BrokerOptionsTest {
   @Test
   void aServerThatIsNotRunningYetBecomesTheLookup() {
     assertThat(connected("127.0.0.1:1").lookups()).containsExactly("http://127.0.0.1:1");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "--tls, --nsqd-tcp-address=a:1, '', true, ''",
+    "--server=https://node, --nsqd-tcp-address=a:1, '', true, ''",
+    "--tls, --lookupd-http-address=a:1, '', true, https://a:1",
+    "--tls, --lookupd-http-address=http://a:1, '', true, http://a:1",
+    "--tls, --lookupd-http-address=a:1, 'tls_v1,false', false, a:1",
+    "--server=node, --lookupd-http-address=a:1, tls_v1, true, a:1",
+    "--server=node, --lookupd-http-address=https://a:1, '', true, https://a:1"
+  })
+  void theTokenAndTlsApplyToNsqAddresses(
+      String flag, String address, String option, boolean isTls, String lookup) {
+    ServerOptions server = new ServerOptions(Map.of());
+    server.inherit(CommandLine.populateCommand(new ServerOptions(), flag, "--token=x"));
+    BrokerOptions brokers = CommandLine.populateCommand(BrokerOptions.of(server), address);
+
+    ClientSettings settings =
+        brokers.connect(ClientSettings.DEFAULTS, option.isEmpty() ? List.of() : List.of(option));
+    assertThat(settings.value(ClientSettings.AUTH_SECRET).value()).isEqualTo("x");
+    assertThat(settings.value(ClientSettings.TLS_V1)).isEqualTo(isTls);
+    assertThat(String.join(" ", brokers.lookups())).isEqualTo(lookup);
   }
 
   private static BrokerOptions connected(String server) {
