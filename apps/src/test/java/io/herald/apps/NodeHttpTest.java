@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.apps.admin.NsqStatCommand;
 import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.auth.CallerLine;
@@ -18,6 +19,8 @@ import io.herald.testkit.NsqConnection;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
+import io.herald.tools.Tool;
+import io.herald.tools.pipe.PartOptions;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -102,7 +105,7 @@ class NodeHttpTest {
             + "\n"
             + CallerLine.of("team", BearerToken.hashText(limited), "admin", List.of("a.*"))
                 .toString());
-    RunningNode node = start("--tls-required", "--auth=token");
+    RunningNode node = start("--tls-required", "--auth=token", "--broadcast-address=127.0.0.1");
     try {
       HttpClient client = client(authority.clientContext());
       Endpoint https = node.https().orElseThrow();
@@ -161,6 +164,9 @@ class NodeHttpTest {
           .isEqualTo(
               "1: herald: %s: this request requires HTTPS (HTTPS is on port %d)\n"
                   .formatted(node.http(), https.port()));
+      assertThat(post(client, https, "/channel/create?topic=t&channel=c", token).statusCode())
+          .isEqualTo(200);
+      assertNsqStatWorks(node, tokenFile);
     } finally {
       node.stop().run();
     }
@@ -199,6 +205,36 @@ class NodeHttpTest {
           () -> get(client, "https", lookup, channels, "").statusCode() == 401);
     } finally {
       node.stop().run();
+    }
+  }
+
+  private void assertNsqStatWorks(RunningNode node, Path tokenFile) {
+    Map<String, String> environment =
+        Map.of(
+            "HERALD_TOKEN_FILE",
+            tokenFile.toString(),
+            "HERALD_CLIENT_CA_FILE",
+            directory.resolve("ca.pem").toString());
+    for (String address :
+        List.of(
+            "--nsqd-http-address=" + node.http(),
+            "--nsqd-http-address=" + node.https().orElseThrow(),
+            "--nsqd-http-address=https://" + node.https().orElseThrow(),
+            "--lookupd-http-address=" + node.lookupHttp().orElseThrow(),
+            "--lookupd-http-address=https://" + node.lookupHttp().orElseThrow())) {
+      ByteArrayOutputStream printed = new ByteArrayOutputStream();
+      PrintStream both = new PrintStream(printed, true, UTF_8);
+      var stat = new NsqStatCommand(new Tool.Console(System.in, both, both, ""), environment);
+      int code =
+          PartOptions.commandLine(stat)
+              .execute(
+                  "t",
+                  "c",
+                  "--count=1",
+                  "--interval=1ms",
+                  "--http-client-request-timeout=1m",
+                  address);
+      assertThat(code + ": " + printed.toString(UTF_8)).as(address).startsWith("0: ------rate");
     }
   }
 

@@ -1,5 +1,8 @@
 package io.herald.apps.admin;
 
+import static io.herald.client.ClientSettings.AUTH_SECRET;
+import static io.herald.client.ClientSettings.LOOKUPD_POLL_TIMEOUT;
+import static io.herald.client.ClientSettings.TLS_V1;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -10,6 +13,7 @@ import io.herald.broker.stats.Counts;
 import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
 import io.herald.client.Secret;
+import io.herald.client.TlsFiles;
 import io.herald.common.http.UrlDialer;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.StatsReading;
@@ -25,11 +29,15 @@ import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -44,6 +52,9 @@ import picocli.CommandLine.Parameters;
 public final class NsqStatCommand extends Tool {
   private static final JsonMapper JSON = JsonMapper.builder().build();
   private static final int LINES_PER_TITLE = 25;
+  private static final String HTTPS = "https://";
+  private static final int ERROR_BYTES_MAX = 1000;
+  private static final Pattern HTTPS_PORT = Pattern.compile("\"https_port\": ?([1-9]\\d{0,4})\\b");
 
   private static final String TITLE =
       """
@@ -70,7 +81,7 @@ public final class NsqStatCommand extends Tool {
   @Option(
       names = "--nsqd-http-address",
       paramLabel = "HOST:PORT",
-      description = "HTTP address of a broker (port 4151); repeatable.")
+      description = "HTTP address of a broker (port 4151), or its https:// URL; repeatable.")
   private final List<String> brokers = new ArrayList<>();
 
   @Option(
@@ -78,7 +89,7 @@ public final class NsqStatCommand extends Tool {
       paramLabel = "HOST:PORT",
       description =
           "HTTP address of a Herald node or nsqlookupd"
-              + " that lists the brokers (port 4161); repeatable.")
+              + " that lists the brokers (port 4161), or its https:// URL; repeatable.")
   private final List<String> lookups = new ArrayList<>();
 
   @Option(
@@ -105,15 +116,32 @@ public final class NsqStatCommand extends Tool {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration requestTimeout;
 
-  private final ServerOptions environment = new ServerOptions();
+  /** The token and TLS come from the environment, because the original has no flags for them. */
+  private final ServerOptions environment;
+
+  /** The scheme, host and port at which each broker serves its statistics. */
+  private final Map<String, String> urls = new HashMap<>();
+
+  private ClientSettings settings;
 
   public NsqStatCommand(Console console) {
+    this(console, System.getenv());
+  }
+
+  public NsqStatCommand(Console console, Map<String, String> variables) {
     super(console);
+    environment = new ServerOptions(variables);
   }
 
   @Override
   protected int run() throws InterruptedException {
     check();
+    settings =
+        environment.applyTo(ClientSettings.DEFAULTS.with(LOOKUPD_POLL_TIMEOUT, requestTimeout));
+    if (Stream.concat(brokers.stream(), lookups.stream())
+        .anyMatch(each -> each.startsWith(HTTPS))) {
+      settings = settings.with(TLS_V1, true);
+    }
     StopSignals signals = StopSignals.install();
     signals.started();
     StatsReading before = StatsReading.NONE;
@@ -158,7 +186,8 @@ public final class NsqStatCommand extends Tool {
 
   private void checkAddresses(String flag, List<String> addresses) {
     require(
-        addresses.stream().noneMatch(address -> address.startsWith("http")),
+        addresses.stream()
+            .noneMatch(address -> address.contains("://") && !address.startsWith(HTTPS)),
         flag + " error - address should not contain scheme");
   }
 
@@ -210,14 +239,12 @@ public final class NsqStatCommand extends Tool {
     if (!brokers.isEmpty()) {
       return brokers;
     }
-    ClientSettings settings =
-        ClientSettings.DEFAULTS
-            .with(ClientSettings.LOOKUPD_POLL_TIMEOUT, requestTimeout)
-            .with(ClientSettings.AUTH_SECRET, token());
     Collection<String> found = new TreeSet<>();
     for (String lookup : lookups) {
       try {
-        found.addAll(new Lookup(lookup, settings).httpAddressesOf(topic));
+        boolean addsTls = settings.value(TLS_V1) && !lookup.startsWith(HTTPS);
+        found.addAll(
+            new Lookup(addsTls ? HTTPS + lookup : lookup, settings).httpAddressesOf(topic));
       } catch (IOException e) {
         throw failure(lookup, e);
       }
@@ -230,33 +257,79 @@ public final class NsqStatCommand extends Tool {
         "/stats?format=json&topic=%s&channel=%s&include_clients=false&local=%s"
             .formatted(URLEncoder.encode(topic, UTF_8), URLEncoder.encode(channel, UTF_8), isLocal);
     try {
-      return UrlDialer.exchange(URI.create("http://" + broker + query).toURL(), null, this::read);
+      if (!urls.containsKey(broker)) {
+        urls.put(broker, url(broker));
+      }
+      return get(urls.get(broker) + query, this::read);
     } catch (IOException e) {
       throw failure(broker, e);
     }
   }
 
+  /**
+   * Lookups list only the HTTP port. A broker that requires TLS names its HTTPS port there, so a
+   * request without the token comes first.
+   */
+  private String url(String broker) throws IOException {
+    if (broker.startsWith(HTTPS)) {
+      return broker.replaceFirst("/$", "");
+    }
+    boolean isTls = settings.value(TLS_V1);
+    try {
+      Matcher port = HTTPS_PORT.matcher(get("http://" + broker + "/ping", NsqStatCommand::error));
+      if (port.find()) {
+        return HTTPS + broker.replaceFirst(":\\d+$", "") + ":" + port.group(1);
+      }
+    } catch (IOException notHttp) {
+      if (!isTls) {
+        throw notHttp;
+      }
+    }
+    return (isTls ? HTTPS : "http://") + broker;
+  }
+
+  private <T> T get(String url, UrlDialer.Exchange<T> reader) throws IOException {
+    return UrlDialer.exchange(
+        URI.create(url).toURL(),
+        url.startsWith(HTTPS) ? TlsFiles.sockets(settings) : null,
+        http -> {
+          http.setConnectTimeout((int) connectTimeout.toMillis());
+          http.setReadTimeout((int) requestTimeout.toMillis());
+          return reader.run(http);
+        });
+  }
+
+  private static String error(HttpURLConnection http) throws IOException {
+    var unused = http.getResponseCode();
+    try (InputStream body = http.getErrorStream()) {
+      return body == null ? "" : new String(body.readNBytes(ERROR_BYTES_MAX), UTF_8);
+    }
+  }
+
   private JsonNode read(HttpURLConnection http) throws IOException {
-    http.setConnectTimeout((int) connectTimeout.toMillis());
-    http.setReadTimeout((int) requestTimeout.toMillis());
-    if (!token().isEmpty()) {
-      http.setRequestProperty("Authorization", "Bearer " + token().value());
+    Secret token = settings.value(AUTH_SECRET);
+    if (!token.isEmpty()) {
+      http.setRequestProperty("Authorization", "Bearer " + token.value());
     }
     try (InputStream answer = http.getInputStream()) {
       return JSON.readTree(answer);
     }
   }
 
-  /** The token from the environment, because the original has no flag for one. */
-  private Secret token() {
-    return environment.token();
-  }
-
   /** Adds the address, which the JDK omits when a connection is refused. */
   private static IOException failure(String address, IOException e) {
-    String reason = e instanceof UnknownHostException ? "unknown host" : e.getMessage();
-    boolean isDenied = String.valueOf(reason).matches("(?s).*(code:|returned) 40[13]\\b.*");
-    String remedy = isDenied ? "; set HERALD_TOKEN_FILE to a token with the monitor role" : "";
+    String reason =
+        e instanceof UnknownHostException
+            ? "unknown host"
+            : String.valueOf(TlsFiles.explained(e).getMessage());
+    String remedy = "";
+    if (reason.matches("(?s).*(code:|returned) 40[13]\\b.*")) {
+      remedy = "; set HERALD_TOKEN_FILE to a token with the monitor role";
+    } else if (reason.contains("unknown CA")) {
+      reason = reason.replace("tls-root-ca-file", "HERALD_CLIENT_CA_FILE");
+    } else if (reason.contains("does not speak TLS")) {
+      remedy = "; give each broker's HTTPS port with --nsqd-http-address=https://HOST:4152";
+    }
     return new IOException(address + ": " + reason + remedy, e);
   }
 }
