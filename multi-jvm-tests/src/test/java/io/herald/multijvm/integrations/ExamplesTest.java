@@ -2,12 +2,12 @@ package io.herald.multijvm.integrations;
 
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.ClassArchive;
+import io.herald.multijvm.harness.GoModule;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.WorkDirectory;
@@ -37,8 +37,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ExamplesTest {
   private static final Path ROOT = Path.of("..");
   private static final Duration LIMIT = Duration.ofMinutes(3);
-  private static final Pattern UNREACHABLE =
-      Pattern.compile("Get \"http|GOPROXY=off|403 Forbidden");
   private static final Pattern CODE = Pattern.compile("(?s)```(?:go|js|python)\n(.*?)```");
 
   /**
@@ -71,11 +69,7 @@ class ExamplesTest {
       Files.copy(file, directory.resolve(file.getFileName()));
     }
     if (language.equals("go")) {
-      // Debian does not package go-nsq, and not every build machine can reach a Go module proxy.
-      ChildProcess download = start("go mod download");
-      assumeFalse(
-          download.awaitEnd(LIMIT) != 0 && UNREACHABLE.matcher(download.output()).find(),
-          () -> "no Go module proxy to download go-nsq from: " + download.output());
+      GoModule.download(directory);
     }
     succeed(install);
     variables.add("HERALD=" + launcher());

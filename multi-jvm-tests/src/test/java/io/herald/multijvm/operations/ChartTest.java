@@ -375,7 +375,7 @@ class ChartTest {
         getent() {
           case " $names " in *" $2 "*) ;; *) return 2 ;; esac
           for name in $names; do
-            case $2:$name in d:h-*.d | "$name:$name") echo "address-of-$name  $2" ;; esac
+            case $2:$name in d:d) ;; d:h-*.d | "$name:$name") echo "address-of-$name  $2" ;; esac
           done
         }
         nodes() {
