@@ -81,10 +81,11 @@ func (p *Publisher) Publish(ctx context.Context, order Order, tenant string) err
 	}
 }
 
-// isInvalid reports whether the broker rejected the request itself, so that a retry would fail too.
+// isInvalid reports whether the broker rejected the message itself, so that a retry would fail too.
 func isInvalid(err error) bool {
 	var rejection nsq.ErrProtocol
-	return errors.As(err, &rejection) && !strings.HasPrefix(rejection.Reason, "E_PUB_FAILED")
+	return errors.As(err, &rejection) &&
+		(strings.HasPrefix(rejection.Reason, "E_BAD_") || strings.HasPrefix(rejection.Reason, "E_INVALID_JSON_HEADER"))
 }
 
 // Stop closes the connections.

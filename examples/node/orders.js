@@ -33,7 +33,7 @@ export class Publisher {
         return await this.#send(topic, order)
       } catch (error) {
         this.close()
-        const isInvalid = /^E_(?!PUB_FAILED)/.test(error.message)
+        const isInvalid = /^E_(BAD_|INVALID_JSON_HEADER)/.test(error.message)
         if (isInvalid || Date.now() > deadline) throw error
         this.#current = (this.#current + 1) % this.#addresses.length
         await sleep(200)

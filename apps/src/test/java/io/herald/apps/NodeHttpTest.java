@@ -40,10 +40,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -236,6 +238,51 @@ class NodeHttpTest {
                   address);
       assertThat(code + ": " + printed.toString(UTF_8)).as(address).startsWith("0: ------rate");
     }
+  }
+
+  /** The token is revoked before its file is replaced. */
+  @Test
+  @Tag("long")
+  void tailSurvivesTheRotationOfItsToken() throws Exception {
+    String old = BearerToken.random();
+    String next = BearerToken.random();
+    write(adminLine(old));
+    Path file = Files.writeString(directory.resolve("token"), old);
+    RunningNode node = start("--auth=token");
+    try {
+      String[] access = {"--server=" + node.http(), "--token-file=" + file};
+      String[] publish = {"publish", "t", "hello"};
+      assertThat(herald(publish, access)).startsWith("0: ");
+      var tail = new ByteArrayOutputStream();
+      var consumer = new ByteArrayOutputStream();
+      List<CompletableFuture<String>> tails =
+          List.of(
+              inBackground(tail, "tail t -n 2 --from=beginning", access),
+              inBackground(consumer, "tail t -n 2 --channel=c", access));
+      Await.until("the tails print", () -> tail.size() > 0 && consumer.size() > 0);
+
+      write(adminLine(next));
+      Await.until("tail is rejected", () -> tail.toString(UTF_8).contains("revoked"));
+      Files.writeString(file, next);
+
+      assertThat(herald(publish, access)).startsWith("0: ");
+      for (var each : tails) {
+        Await.until("the command ends", each::isDone);
+        assertThat(each.join()).startsWith("0: ");
+      }
+    } finally {
+      node.stop().run();
+    }
+  }
+
+  private static String adminLine(String token) {
+    return CallerLine.of("ops", BearerToken.hashText(token), "admin", List.of()).toString();
+  }
+
+  private static CompletableFuture<String> inBackground(
+      ByteArrayOutputStream printed, String command, String... options) {
+    return CompletableFuture.supplyAsync(
+        () -> herald(printed, command.split(" "), options), task -> new Thread(task).start());
   }
 
   private static void assertNsqClientsNeedTls(RunningNode node) throws IOException {
@@ -530,7 +577,10 @@ class NodeHttpTest {
 
   /** Exit code and output of a command. */
   private static String herald(String[] command, String... options) {
-    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    return herald(new ByteArrayOutputStream(), command, options);
+  }
+
+  private static String herald(ByteArrayOutputStream printed, String[] command, String... options) {
     PrintStream both = new PrintStream(printed, true, UTF_8);
     String[] all = Stream.of(command, options).flatMap(Stream::of).toArray(String[]::new);
     int code =

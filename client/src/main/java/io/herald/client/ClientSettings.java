@@ -194,7 +194,7 @@ public final class ClientSettings {
 
   /**
    * The token, or the secret for brokers that use an auth server; empty = none. As a Herald
-   * extension, {@code @FILE} reads it from a file for each connection and lookup.
+   * extension, {@code @FILE} reads it from a file that may be replaced at any time.
    */
   public static final Setting<Secret> AUTH_SECRET =
       add("auth_secret", Secret.NONE, "a text or @FILE", Secret::parse, value -> true);

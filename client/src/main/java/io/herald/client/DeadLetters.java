@@ -45,7 +45,7 @@ final class DeadLetters implements AutoCloseable {
         .send(target, letter.toJson())
         .exceptionallyCompose( // it may exceed the broker's size limit
             failure ->
-                failure instanceof BrokerRejectedException
+                BrokerRejectedException.isPermanent(failure)
                     ? producer.send(target, message.body())
                     : CompletableFuture.failedStage(failure));
   }

@@ -82,13 +82,16 @@ public final class Producer implements AutoCloseable {
   /** Marks a duplicate in Herald's OK, after the ID of the first message. */
   private static final String DUPLICATE = " duplicate";
 
-  /** Transient errors: a retry on the same or another broker may succeed. */
-  private static final Set<String> TRANSIENT_ERRORS =
+  /** The broker could not store one batch, but may store others. */
+  private static final Set<String> STORAGE_ERRORS =
       Set.of(
           ErrorCode.E_PUB_FAILED.name(),
           ErrorCode.E_MPUB_FAILED.name(),
-          ErrorCode.E_DPUB_FAILED.name(),
-          ErrorCode.E_AUTH_FAILED.name());
+          ErrorCode.E_DPUB_FAILED.name());
+
+  /** Not the fault of the messages, but retries would delay the commands that can succeed. */
+  private static final Set<String> PER_COMMAND_ERRORS =
+      Set.of(ErrorCode.E_UNAUTHORIZED.name(), ErrorCode.E_BAD_OPTION.name());
 
   /** Errors that may be caused by a single message in a batch. */
   private static final Set<String> PER_MESSAGE_ERRORS =
@@ -287,7 +290,8 @@ public final class Producer implements AutoCloseable {
    * response arrives or {@code publish_timeout} expires.
    *
    * @return the message ID, and whether it was a duplicate
-   * @throws BrokerRejectedException if the broker rejects the message
+   * @throws BrokerRejectedException if the broker rejects the message, or denies access to its
+   *     topic
    * @throws UnconfirmedException if no broker confirms it within {@code publish_timeout}
    * @throws RejectedExecutionException see {@link #send(Publication)}
    */
@@ -793,20 +797,38 @@ public final class Producer implements AutoCloseable {
       }
     }
 
-    /** The broker closes the connection after any error, so the remaining batches are resent. */
+    /**
+     * The broker closes the connection after any error, so the remaining batches are resent. The
+     * first one is too, unless the error is known to be about that batch.
+     */
     @Override
     public void onError(String error) throws IOException {
       BrokerRejectedException rejection = new BrokerRejectedException(error);
-      if (!TRANSIENT_ERRORS.contains(rejection.code())) {
+      if (BrokerRejectedException.isPermanent(rejection)
+          || PER_COMMAND_ERRORS.contains(rejection.code())) {
         worked();
         Batch batch = isSplit(rejection.code()) ? null : settled();
         if (batch != null) {
           fail(batch.messages, rejection);
         }
+      } else if (!STORAGE_ERRORS.contains(rejection.code())) {
+        rejectsAll();
       } else if (!error.contains(ErrorCode.OUTCOME_UNKNOWN)) {
         PartitionUnavailable.in(error).ifPresentOrElse(this::avoid, this::reassignFirst);
       }
       throw rejection;
+    }
+
+    /**
+     * The error is about the connection, such as "TLS required", so other brokers get the messages.
+     */
+    private void rejectsAll() {
+      lock.lock();
+      try {
+        isRejecting = true;
+      } finally {
+        lock.unlock();
+      }
     }
 
     /** Splits a rejected batch into single publishes, so that only the invalid message fails. */

@@ -2,30 +2,27 @@ package io.herald.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.common.file.FileStatus;
+import io.herald.common.file.Reloaded;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Predicate;
-import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A token or password. One from a file is read again for each use, so it can be rotated without a
- * restart. While the file is missing, empty or invalid, the previous value stays in effect.
- * Thread-safe.
+ * A token or password. If it comes from a file, a change takes effect within a second, so it can be
+ * rotated without a restart. While the file is missing, empty or invalid, the previous value stays
+ * in effect. Thread-safe.
  */
 public final class Secret {
   /** No secret; its value is the empty string. */
   public static final Secret NONE = of("");
 
-  private static final int FILE_BYTES_MAX = 1 << 20;
-
   private final Path file; // null if the value is fixed
   private final Predicate<String> isValid;
-  private String value; // guarded by this
-  private boolean isStale; // guarded by this
+  private final Reloaded<String> value;
 
   /** A secret's file cannot be used. The message names the file, and never its contents. */
   static final class FileException extends IllegalArgumentException {
@@ -38,8 +35,9 @@ public final class Secret {
 
   private Secret(Path file, String value, Predicate<String> isValid) {
     this.file = file;
-    this.value = value;
     this.isValid = isValid;
+    List<Path> files = file == null ? List.of() : List.of(file);
+    this.value = new Reloaded<>(value, files, this::reread, Secret::warn);
   }
 
   /** A secret that never changes. */
@@ -70,16 +68,17 @@ public final class Secret {
    *
    * @throws IllegalArgumentException with the message {@code problem}, if the current value fails
    */
-  public synchronized Secret requiring(Predicate<String> check, String problem) {
-    if (!check.test(value)) {
+  public Secret requiring(Predicate<String> check, String problem) {
+    String now = value();
+    if (!check.test(now)) {
       throw new IllegalArgumentException(problem);
     }
-    return new Secret(file, value, isValid.and(check));
+    return new Secret(file, now, isValid.and(check));
   }
 
   /** Whether there is no secret. */
-  public synchronized boolean isEmpty() {
-    return value.isEmpty();
+  public boolean isEmpty() {
+    return value().isEmpty();
   }
 
   /** Whether the value comes from a file, and can therefore change. */
@@ -87,38 +86,34 @@ public final class Secret {
     return file != null;
   }
 
-  /** The current value. This reads the file, if there is one. */
-  public synchronized String value() {
-    try {
-      // A pipe, such as that of <(command), can be read only once.
-      if (file != null && FileStatus.isRegularFile(file)) {
-        String text = read(file);
-        if (!isValid.test(text)) {
-          throw new FileException(file + " has an invalid value", null);
-        }
-        value = text;
-        isStale = false;
-      }
-    } catch (IOException | FileException unusable) {
-      if (!isStale) { // no logger is created before, because that slows down short commands
-        Logger log = LoggerFactory.getLogger(Secret.class);
-        log.warn("{}; using the previous secret", unusable.getMessage());
-      }
-      isStale = true;
+  /** The current value. */
+  public String value() {
+    return value.current();
+  }
+
+  private String reread() {
+    String text = read(file);
+    if (!isValid.test(text)) {
+      throw new FileException(file + " has an invalid value", null);
     }
-    return value;
+    return text;
+  }
+
+  /** Creates the logger only now, because that slows down short commands. */
+  private static void warn(String problem) {
+    LoggerFactory.getLogger(Secret.class).warn("{}", problem);
   }
 
   private static String read(Path file) {
     byte[] bytes;
     try (InputStream in = Files.newInputStream(file)) {
-      bytes = in.readNBytes(FILE_BYTES_MAX + 1);
+      bytes = in.readNBytes(Reloaded.FILE_BYTES_MAX + 1);
     } catch (IOException unreadable) {
       throw new FileException(
           "cannot read %s (%s)".formatted(file, unreadable.getClass().getSimpleName()), unreadable);
     }
     String text = new String(bytes, UTF_8).strip();
-    if (text.isEmpty() || bytes.length > FILE_BYTES_MAX) {
+    if (text.isEmpty() || bytes.length > Reloaded.FILE_BYTES_MAX) {
       throw new FileException(file + (text.isEmpty() ? " is empty" : " is too large"), null);
     }
     return text;

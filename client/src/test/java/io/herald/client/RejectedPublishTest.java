@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.sun.net.httpserver.HttpServer;
 import io.herald.protocol.error.ErrorCode;
@@ -23,6 +24,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a producer with two brokers, one of which rejects a message. */
 class RejectedPublishTest {
@@ -172,9 +176,31 @@ class RejectedPublishTest {
     return DedupKey.of(command.substring("PUB t once=".length())).partition(2);
   }
 
-  @Test
-  void anUnstoredMessageGoesToAnotherBroker() throws Exception {
-    List<Publish> sent = publishesAfter("E_PUB_FAILED topic t is full");
+  @ParameterizedTest
+  @CsvSource({
+    "E_BAD_MESSAGE PUB message too big 5 > 4, true",
+    "E_INVALID DPUB timeout 9 out of range 0-8, true",
+    "E_UNAUTHORIZED AUTH failed for PUB, false"
+  })
+  void onlyAnErrorAboutTheMessageIsPermanent(String error, boolean isPermanent) {
+    Throwable failure = catchThrowable(() -> publishesAfter(error)).getCause();
+
+    assertThat(failure).hasMessage(error);
+    assertThat(BrokerRejectedException.isPermanent(failure)).isEqualTo(isPermanent);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "E_PUB_FAILED topic t is full",
+        "E_INVALID cannot PUB in current state (TLS required)",
+        "E_AUTH_FIRST AUTH required before PUB",
+        "E_AUTH_FAILED AUTH failed",
+        "E_BAD_MESSAGE PUB failed to read message body",
+        "E_UNHEARD_OF"
+      })
+  void anUnstoredMessageGoesToAnotherBroker(String error) throws Exception {
+    List<Publish> sent = publishesAfter(error);
     assertThat(sent).extracting(Publish::broker).containsExactlyInAnyOrder(0, 1);
   }
 

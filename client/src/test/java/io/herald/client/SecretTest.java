@@ -4,9 +4,12 @@ import static io.herald.client.ClientSettings.AUTH_SECRET;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,18 +29,26 @@ class SecretTest {
   }
 
   @Test
-  void aReplacedFileTakesEffectOnceItIsValid() throws IOException {
-    Path file = Files.writeString(directory.resolve("secret"), "old\n");
-    Secret secret = setting("@" + file).requiring(text -> !text.contains(" "), "has a space");
+  void aReplacedFileTakesEffectOnceItIsValid() throws Exception {
+    List<Path> files = new ArrayList<>();
+    List<Secret> secrets = new ArrayList<>();
+    for (String name : List.of("missing", "empty", "invalid", "valid")) {
+      Path file = Files.writeString(directory.resolve(name), "old\n");
+      files.add(file);
+      secrets.add(setting("@" + file).requiring(text -> !text.contains(" "), "has a space"));
+    }
 
-    Files.delete(file);
-    assertThat(secret.value()).isEqualTo("old");
-    Files.writeString(file, "");
-    assertThat(secret.value()).isEqualTo("old");
-    Files.writeString(file, "not valid");
-    assertThat(secret.value()).isEqualTo("old");
-    Files.writeString(file, "new\n");
-    assertThat(secret.value()).isEqualTo("new");
+    Files.delete(files.get(0));
+    Files.writeString(files.get(1), "");
+    Files.writeString(files.get(2), "not valid");
+    Files.writeString(files.get(3), "new\n");
+    Await.until("the youngest secret is checked", () -> secrets.get(3).value().equals("new"));
+    assertThat(secrets).extracting(Secret::value).containsExactly("old", "old", "old", "new");
+
+    for (Path file : files) {
+      Files.writeString(file, "new");
+    }
+    Await.until("all are new", () -> secrets.stream().allMatch(each -> each.value().equals("new")));
   }
 
   @Test

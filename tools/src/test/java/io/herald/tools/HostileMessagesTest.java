@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import akka.actor.ActorSystem;
 import com.sun.net.httpserver.HttpServer;
@@ -325,7 +326,7 @@ class HostileMessagesTest {
 
   @ParameterizedTest
   @MethodSource("failures")
-  void whateverAStepOrOutputThrowsRejectsOnlyItsMessage(Runnable failure) throws Exception {
+  void whateverAStepOrOutputThrowsAffectsOnlyItsMessage(Runnable failure) throws Exception {
     Stream.of("1", "step", "2", "output", "3", "4", "output").forEach(body -> add(body, 1));
     Step step =
         item -> {
@@ -334,20 +335,22 @@ class HostileMessagesTest {
           }
           return Optional.of(item);
         };
+    boolean isAboutMessage = catchThrowable(failure::run) instanceof StackOverflowError;
     Collected stored = new Collected();
     Output output =
         new Output() {
           @Override
           public CompletionStage<List<Failure>> write(List<Item> batch) {
-            if (batch.stream().anyMatch(item -> item.text().equals("output"))) {
+            if (batch.stream().anyMatch(item -> item.text().equals("output"))
+                && (isAboutMessage || stored.texts().size() < 4)) {
               failure.run();
             }
             return stored.write(batch);
           }
         };
     move(List.of(step), output);
-    assertThat(stored.texts()).containsExactly("1", "2", "3", "4");
-    assertThat(outcomes.values()).filteredOn(STORED::equals).hasSize(4);
+    assertThat(stored.texts()).startsWith("1", "2", "3", "4").hasSize(isAboutMessage ? 4 : 6);
+    assertThat(outcomes.values()).filteredOn(STORED::equals).hasSameSizeAs(stored.texts());
   }
 
   @Test

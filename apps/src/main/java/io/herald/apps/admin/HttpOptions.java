@@ -2,11 +2,14 @@ package io.herald.apps.admin;
 
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.TlsFileException;
+import io.herald.common.file.Reloaded;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.pipe.ServerOptions.Server;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import picocli.CommandLine.Mixin;
@@ -35,12 +38,33 @@ class HttpOptions {
         boolean isTls = nodes.stream().anyMatch(Server::isTls);
         client =
             new NodeClient(
-                nodes, isTls ? Optional.of(context()) : Optional.empty(), server.token());
+                nodes, isTls ? Optional.of(reloadedContext()) : Optional.empty(), server.token());
       } catch (IllegalArgumentException | TlsFileException wrong) {
         throw new ParameterException(spec.commandLine(), wrong.getMessage(), wrong);
       }
     }
     return client;
+  }
+
+  /** A command such as {@code tail} may run while a certificate or CA is renewed. */
+  private Reloaded<SSLContext> reloadedContext() throws TlsFileException {
+    List<Path> files =
+        Stream.of(server.rootCaFile(), server.certificate(), server.key())
+            .flatMap(Optional::stream)
+            .toList();
+    Reloaded.Loader<SSLContext> loader =
+        () -> {
+          try {
+            return context();
+          } catch (TlsFileException unusable) {
+            throw new IOException(unusable.getMessage(), unusable);
+          }
+        };
+    return new Reloaded<>(
+        context(),
+        files,
+        loader,
+        problem -> spec.commandLine().getErr().println("herald: " + problem));
   }
 
   private SSLContext context() throws TlsFileException {

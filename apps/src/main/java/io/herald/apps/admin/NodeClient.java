@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.client.Secret;
 import io.herald.client.TlsFiles;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.file.Reloaded;
 import io.herald.common.http.UrlDialer;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
@@ -66,14 +67,15 @@ final class NodeClient {
   }
 
   private final List<Server> nodes;
-  private final Optional<SSLContext> tls;
+  private final Optional<Reloaded<SSLContext>> tls;
   private final Secret token;
   private int current; // the index of the node that was reached last
   private boolean hasConnected;
+  private boolean wasAccepted;
   private boolean hasWaitedForLimit;
 
   /** Creates a client; {@code tls} must be present if any node uses HTTPS. */
-  NodeClient(List<Server> nodes, Optional<SSLContext> tls, Secret token) {
+  NodeClient(List<Server> nodes, Optional<Reloaded<SSLContext>> tls, Secret token) {
     this.nodes = nodes;
     this.tls = tls;
     this.token = token;
@@ -232,10 +234,12 @@ final class NodeClient {
     if (status < 0) {
       throw new NodeException(notHerald());
     }
+    wasAccepted |= status != HttpURLConnection.HTTP_UNAUTHORIZED;
     if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
       NodeException failure =
           ErrorResponse.of(node(), target, status, answer(request.getErrorStream()))
-              .retryAfter(request.getHeaderFieldLong("Retry-After", 0));
+              .retryAfter(request.getHeaderFieldLong("Retry-After", 0))
+              .duringRotation(wasAccepted && token.isInFile());
       String stored = request.getHeaderField("Herald-Published"); // count stored despite the error
       throw stored == null
           ? failure
@@ -254,7 +258,7 @@ final class NodeClient {
       try {
         return UrlDialer.exchange(
             new URL(url() + target),
-            tls.map(SSLContext::getSocketFactory).orElse(null),
+            tls.map(context -> context.current().getSocketFactory()).orElse(null),
             request -> connect(request, method, timeout));
       } catch (IOException unreachable) {
         if (tried == nodes.size()) {

@@ -17,6 +17,7 @@ public final class NodeException extends Exception {
   private final int exitCode;
   private int status; // the HTTP status; 0 if there was no response
   private String code = "";
+  private boolean awaitsToken;
   private long retryAfterSeconds; // 0 if the response had no Retry-After header
 
   NodeException(String problem) {
@@ -49,6 +50,17 @@ public final class NodeException extends Exception {
     return this;
   }
 
+  /** Marks the rejection of a token that has worked before, and whose file may be replaced. */
+  NodeException duringRotation(boolean isPossible) {
+    awaitsToken = isPossible && status == 401;
+    return this;
+  }
+
+  /** Whether the token is being rotated: the file and the node do not change at the same moment. */
+  boolean awaitsToken() {
+    return awaitsToken;
+  }
+
   /** The seconds to wait if a publish has exceeded its topic's limit; otherwise 0. */
   long rateLimitedSeconds() {
     return status == 429 ? retryAfterSeconds : 0;
@@ -65,12 +77,12 @@ public final class NodeException extends Exception {
 
   /** Whether the node rejected the request for a reason that waiting will not fix. */
   boolean isPermanent() {
-    return status / 100 == 4 && !code.endsWith("_NOT_FOUND");
+    return status / 100 == 4 && !code.endsWith("_NOT_FOUND") && !awaitsToken;
   }
 
   /** Whether the node changed nothing, and may accept the request later. */
   boolean isUnavailable() {
-    return status == 503;
+    return status == 503 || awaitsToken;
   }
 
   /** Whether the node does not know if it has applied the request. */

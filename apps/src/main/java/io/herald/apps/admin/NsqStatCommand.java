@@ -148,7 +148,7 @@ public final class NsqStatCommand extends Tool {
     for (long round = 0; count == null || round <= count; round++) {
       StatsReading now;
       try {
-        now = ask();
+        now = round == 0 ? ask() : askAgain(signals);
       } catch (IOException e) {
         return failed("ERROR: " + e.getMessage());
       }
@@ -164,6 +164,30 @@ public final class NsqStatCommand extends Tool {
       }
     }
     return 0;
+  }
+
+  /**
+   * Retries while the token is rotated: its file and the nodes do not change at the same moment.
+   */
+  private StatsReading askAgain(StopSignals signals) throws IOException, InterruptedException {
+    for (boolean isFirst = true; ; isFirst = false) {
+      try {
+        return ask();
+      } catch (IOException e) {
+        if (!settings.value(AUTH_SECRET).isInFile() || !hasStatus(e.getMessage(), "401")) {
+          throw e;
+        } else if (isFirst) {
+          console().err().println(e.getMessage() + "; retrying");
+        }
+        if (signals.await(interval)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private static boolean hasStatus(String problem, String statusRegex) {
+    return problem.matches("(?s).*(code:|returned) " + statusRegex + "\\b.*");
   }
 
   private void check() {
@@ -323,7 +347,7 @@ public final class NsqStatCommand extends Tool {
             ? "unknown host"
             : String.valueOf(TlsFiles.explained(e).getMessage());
     String remedy = "";
-    if (reason.matches("(?s).*(code:|returned) 40[13]\\b.*")) {
+    if (hasStatus(reason, "40[13]")) {
       remedy = "; set HERALD_TOKEN_FILE to a token with the monitor role";
     } else if (reason.contains("unknown CA")) {
       reason = reason.replace("tls-root-ca-file", "HERALD_CLIENT_CA_FILE");

@@ -5,6 +5,7 @@ import io.herald.tools.StopSignals;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -63,10 +64,11 @@ public final class StatCommand implements Callable<Integer> {
             "TIMED OUT",
             "CONSUMERS");
       }
-      if (signals.await(interval)) {
+      Optional<Traffic> next = next(traffic, signals);
+      if (next.isEmpty()) {
         break;
       }
-      traffic = read(traffic);
+      traffic = next.get();
       print(traffic.channels().get(0));
       List<String> problems = traffic.responses().problems();
       if (!problems.isEmpty() && !problems.equals(reported) && line + 1 < count) {
@@ -76,6 +78,23 @@ public final class StatCommand implements Callable<Integer> {
     }
     traffic.responses().requireAll();
     return 0;
+  }
+
+  /** Waits for the next reading, also while the token is rotated; empty if asked to stop. */
+  private Optional<Traffic> next(Traffic before, StopSignals signals)
+      throws NodeException, InterruptedException {
+    for (boolean isFirst = true; !signals.await(interval); isFirst = false) {
+      try {
+        return Optional.of(read(before));
+      } catch (NodeException failure) {
+        if (!failure.awaitsToken()) {
+          throw failure;
+        } else if (isFirst) {
+          spec.commandLine().getErr().println("herald: " + failure.getMessage() + "; retrying");
+        }
+      }
+    }
+    return Optional.empty();
   }
 
   private Traffic read(Traffic before) throws NodeException {

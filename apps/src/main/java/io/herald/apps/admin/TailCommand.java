@@ -187,11 +187,16 @@ public final class TailCommand implements Callable<Integer> {
     }
   }
 
-  /** Stops the command if access is denied. The client library would retry until it is granted. */
+  /**
+   * Stops the command if access is denied, unless a new token in its file may follow. The client
+   * library would retry until it is granted.
+   */
   private final class StopWhenDenied implements ClientListener {
     @Override
     public void disconnected(String address, IOException reason) {
-      if (String.valueOf(reason.getMessage()).matches("(?s).*E_(UNAUTHORIZED|AUTH_FAILED).*")) {
+      String text = String.valueOf(reason.getMessage());
+      boolean isRevoked = text.contains("E_AUTH_FAILED") && !node.server().token().isInFile();
+      if (isRevoked || text.contains("E_UNAUTHORIZED")) {
         denial = address + ": " + reason.getMessage();
         signals.requestStop();
       }

@@ -13,17 +13,12 @@ public interface Output {
    *
    * @param item the item
    * @param reason a human-readable explanation
-   * @param isFinal whether the failure is permanent; otherwise, the item is retried
-   * @param isSkipped whether the destination must not get the item, which is therefore finished
+   * @param fault determines whether the item is rejected, retried or finished
    */
-  record Failure(Item item, String reason, boolean isFinal, boolean isSkipped) {
-    public Failure(Item item, String reason, boolean isFinal) {
-      this(item, reason, isFinal, false);
-    }
-
+  record Failure(Item item, String reason, Fault fault) {
     /** An item that has already passed through the destination. */
     public static Failure skipped(Item item) {
-      return new Failure(item, "it has passed through the destination", true, true);
+      return new Failure(item, "it has passed through the destination", Fault.NONE);
     }
   }
 
@@ -109,9 +104,9 @@ public interface Output {
    * @param items the queued items, in order; at least one, at most {@link #batchMax}
    * @return completes when the items are durable (fsynced, acknowledged or indexed), with those
    *     that were not stored. Fails with an {@link IOException} if the destination is unreachable,
-   *     and all items are then retried with backoff. Any other failure is blamed on an item ({@link
-   *     MessageFault}): the pipe writes smaller batches until it has isolated the item, and rejects
-   *     it.
+   *     and all items are then retried with backoff. After any other failure, the pipe writes
+   *     smaller batches until it has isolated an item, which it rejects or retries according to the
+   *     {@link Fault}.
    */
   CompletionStage<List<Failure>> write(List<Item> items);
 

@@ -4,9 +4,6 @@ import com.google.re2j.Pattern;
 import io.herald.common.text.GoDuration;
 import io.herald.common.text.JsonPath;
 import io.herald.common.text.RegexSet;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import picocli.CommandLine;
 
@@ -39,26 +36,6 @@ public final class PartOptions {
         .registerConverter(JsonPath.class, JsonPath::parse)
         .registerConverter(TopicPattern.class, TopicPattern::new)
         .setCaseInsensitiveEnumValuesAllowed(true);
-  }
-
-  /**
-   * An option's value or, for {@code @FILE}, the contents of that file, which keeps the secret out
-   * of the process list.
-   *
-   * @throws IllegalArgumentException if the file cannot be read
-   */
-  public static String secret(String given) {
-    if (!given.startsWith("@")) {
-      return given;
-    }
-    try {
-      return Files.readString(Path.of(given.substring(1))).strip();
-    } catch (IOException unreadable) {
-      throw new IllegalArgumentException(
-          "cannot read %s (%s)"
-              .formatted(given.substring(1), unreadable.getClass().getSimpleName()),
-          unreadable);
-    }
   }
 
   /**

@@ -35,8 +35,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Moves items from an input through steps to an output. An item is acknowledged only after the
  * output has stored it. Failed items are retried later; permanently rejected items are returned to
- * the input, which saves them. While the output is unreachable, the pipe keeps its items and
- * retries. Items with the same key are written in the order in which the input offers them.
+ * the input, which saves them. While the output is unreachable or denies access, the pipe keeps its
+ * items and retries. Items with the same key are written in the order in which the input offers
+ * them.
  */
 public final class Pipe implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
@@ -294,7 +295,7 @@ public final class Pipe implements AutoCloseable {
       } catch (LinkageError e) {
         throw e; // it would reject every message
       } catch (RuntimeException | Error e) {
-        giveUp(item, MessageFault.reason(step, e));
+        giveUp(item, Fault.reason(step, e));
         return Optional.empty();
       }
       if (changed.isEmpty()) {
@@ -384,22 +385,33 @@ public final class Pipe implements AutoCloseable {
   private CompletionStage<Done> isolate(
       List<Item> items, Throwable failure, int retries, List<Item> failed) {
     if (items.size() == 1) {
-      if (failure instanceof Output.ServerErrorException) {
+      String reason = described(failure);
+      if (Fault.of(failure) == Fault.EITHER) {
         failedAttempts.increment();
-        warn(failure.getMessage() + "; retrying the message later");
+        warn(reason + "; retrying the message later");
         failed.addAll(items);
         return CompletableFuture.completedStage(Done.getInstance());
       }
-      String reason =
-          failure instanceof Output.RejectedException
-              ? failure.getMessage()
-              : MessageFault.reason(output, failure);
       return settled(
-          items, List.of(new Output.Failure(items.get(0), reason, true)), null, retries, failed);
+          items,
+          List.of(new Output.Failure(items.get(0), reason, Fault.MESSAGE)),
+          null,
+          retries,
+          failed);
     }
     int middle = items.size() / 2;
     return write(items.subList(0, middle), 0, failed)
         .thenCompose(done -> write(items.subList(middle, items.size()), 0, failed));
+  }
+
+  private String described(Throwable failure) {
+    if (Fault.of(failure) == Fault.DESTINATION) {
+      return explained(failure);
+    }
+    return failure instanceof Output.RejectedException
+            || failure instanceof Output.ServerErrorException
+        ? failure.getMessage()
+        : Fault.reason(output, failure);
   }
 
   /**
@@ -452,12 +464,12 @@ public final class Pipe implements AutoCloseable {
       if (reason instanceof Output.GoneException) {
         return CompletableFuture.failedStage(reason);
       }
-      if (MessageFault.is(reason)
-          || (reason instanceof Output.ServerErrorException && !isStopping)) {
+      Fault fault = Fault.of(reason);
+      if (fault == Fault.MESSAGE || (fault == Fault.EITHER && !isStopping)) {
         return isolate(items, reason, retries, failed);
       }
       failedAttempts.add(items.size());
-      if (warn(explained(reason) + "; retrying")) {
+      if (warn(described(reason) + "; retrying")) {
         isUnreachable.set(true);
       }
       return again(
@@ -471,7 +483,8 @@ public final class Pipe implements AutoCloseable {
       return again(toRetry, retries, Duration.ZERO);
     }
     boolean isTaking =
-        failures.size() < items.size() || failures.stream().anyMatch(Output.Failure::isFinal);
+        failures.size() < items.size()
+            || failures.stream().anyMatch(each -> each.fault() != Fault.EITHER);
     return isTaking ? CompletableFuture.completedStage(Done.getInstance()) : rest();
   }
 
@@ -479,20 +492,21 @@ public final class Pipe implements AutoCloseable {
   private List<Item> settleUnstored(List<Output.Failure> failures) {
     List<Item> toRetry = new ArrayList<>();
     for (Output.Failure unstored : failures) {
-      if (unstored.isSkipped()) {
+      if (unstored.fault() == Fault.NONE) {
         skipped.increment();
         unstored.item().receipt().stored();
-      } else if (unstored.isFinal()) {
+      } else if (unstored.fault() == Fault.MESSAGE) {
         giveUp(unstored.item(), unstored.reason());
       } else {
         failedAttempts.increment();
-        if (!giveBack(unstored.item())) {
+        boolean isKept = unstored.fault() == Fault.DESTINATION && !isStopping;
+        if (isKept || !giveBack(unstored.item())) {
           toRetry.add(unstored.item());
         }
       }
     }
     failures.stream()
-        .filter(unstored -> !unstored.isSkipped())
+        .filter(unstored -> unstored.fault() != Fault.NONE)
         .findFirst()
         .ifPresent(first -> warn("did not store some messages: " + first.reason()));
     return toRetry;
@@ -518,9 +532,7 @@ public final class Pipe implements AutoCloseable {
    * informative.
    */
   private static String explained(Throwable failure) {
-    return failure.getClass() == IOException.class
-            || failure instanceof Output.RetryLaterException
-            || failure instanceof Output.ServerErrorException
+    return failure.getClass() == IOException.class || failure instanceof Output.RetryLaterException
         ? failure.getMessage()
         : failure.toString();
   }

@@ -1,7 +1,6 @@
 package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
-import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonParser;
@@ -9,9 +8,12 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import io.herald.client.Secret;
+import io.herald.common.file.Reloaded;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
 import io.herald.common.tls.CertificateExpiry;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
@@ -33,6 +35,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -55,9 +58,15 @@ public final class ElasticsearchOutput implements Output {
   private static final int OK = 200;
   private static final int BAD_REQUEST = 400;
   private static final int CONFLICT = 409;
-  private static final int TOO_LARGE = 413;
   private static final int SERVER_ERROR = 500;
   private static final int EXCERPT = 300;
+
+  /**
+   * Matches the errors about a document. Status 400 also means a closed index, too many shards or a
+   * missing ingest pipeline.
+   */
+  private static final Pattern ABOUT_DOCUMENT =
+      Pattern.compile("(?i)pars|mapp|field|document|malformed");
 
   /** What to do if a document exists already. */
   enum Operation {
@@ -143,10 +152,9 @@ public final class ElasticsearchOutput implements Output {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration timeout;
 
-  private List<CertificateExpiry> certificates = List.of();
-  private HttpClient client;
+  private Reloaded<HttpClient> client;
   private HttpTargets targets;
-  private String authorization;
+  private Secret credentials = Secret.NONE;
 
   /** A message as two lines of a bulk request. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -157,26 +165,30 @@ public final class ElasticsearchOutput implements Output {
     require(user == null || apiKey == null, "use --user or --api-key, not both");
     urls.forEach(url -> HttpTargets.check(url, authority));
     if (apiKey != null) {
-      authorization = "ApiKey " + secret(apiKey);
+      credentials =
+          Secret.parse(apiKey)
+              .requiring(text -> text.matches("[ -~]*"), "--api-key must be one line of ASCII");
     } else if (user != null) {
-      authorization = "Basic " + Base64.getEncoder().encodeToString(secret(user).getBytes(UTF_8));
+      credentials = Secret.parse(user);
     }
-    require( // otherwise every request would fail and its messages would be rejected
-        authorization == null || authorization.chars().allMatch(c -> c >= ' ' && c <= '~'),
-        "--api-key must be one line of ASCII");
+  }
+
+  private String authorization() {
+    return apiKey == null
+        ? "Basic " + Base64.getEncoder().encodeToString(credentials.value().getBytes(UTF_8))
+        : "ApiKey " + credentials.value();
   }
 
   @Override
-  public List<CertificateExpiry> certificates() {
-    return certificates;
+  public List<CertificateExpiry> certificates() throws IOException {
+    return HttpTargets.expiries(authority);
   }
 
   @Override
   public void open() throws IOException {
     check();
     targets = new HttpTargets(urls.stream().map(url -> url.replaceAll("/+$", "")).toList(), false);
-    certificates = HttpTargets.expiries(authority);
-    client = HttpTargets.client(timeout, authority).build();
+    client = HttpTargets.client(timeout, authority, HttpClient.Redirect.NEVER);
   }
 
   @Override
@@ -197,7 +209,8 @@ public final class ElasticsearchOutput implements Output {
     for (Item item : items) {
       byte[] document = document(item);
       if (document == null) {
-        failures.add(new Failure(item, "is not a JSON object; use --wrap to store it", true));
+        failures.add(
+            new Failure(item, "is not a JSON object; use --wrap to store it", Fault.MESSAGE));
       } else {
         actions.add(new Action(item, lines(item, document)));
       }
@@ -275,10 +288,10 @@ public final class ElasticsearchOutput implements Output {
             .timeout(timeout)
             .header("Content-Type", "application/x-ndjson")
             .POST(BodyPublishers.ofByteArray(body));
-    if (authorization != null) {
-      request.setHeader("Authorization", authorization);
+    if (!credentials.isEmpty()) {
+      request.setHeader("Authorization", authorization());
     }
-    return ResponseDeadline.to(client, request.build(), BodyHandlers.ofByteArray())
+    return ResponseDeadline.to(client.current(), request.build(), BodyHandlers.ofByteArray())
         .handle(
             (answer, failure) -> {
               long now = System.nanoTime();
@@ -306,11 +319,17 @@ public final class ElasticsearchOutput implements Output {
     }
     String reason = status + " " + excerpt(answer.body());
     return CompletableFuture.failedStage(
-        switch (status) {
-          case BAD_REQUEST, TOO_LARGE -> new RejectedException(reason);
-          case SERVER_ERROR -> new ServerErrorException(reason);
+        switch (fault(answer)) {
+          case MESSAGE -> new RejectedException(reason);
+          case EITHER -> new ServerErrorException(reason);
           default -> new IOException(reason);
         });
+  }
+
+  /** Elasticsearch explains a 400 in JSON, so any other comes from a proxy or a wrong port. */
+  private static Fault fault(HttpResponse<byte[]> answer) {
+    boolean isForeign = answer.statusCode() == BAD_REQUEST && !read(answer.body()).has("error");
+    return isForeign ? Fault.DESTINATION : HttpFaults.of(answer);
   }
 
   private static String excerpt(byte[] answer) {
@@ -345,16 +364,17 @@ public final class ElasticsearchOutput implements Output {
     return CompletableFuture.completedStage(failures);
   }
 
-  /**
-   * Only a document that the index cannot accept is rejected permanently; "validation" means too
-   * many shards.
-   */
   private static Failure failure(Item item, int status, JsonNode error) {
-    String type = error.path("type").asText();
-    return new Failure(
-        item,
-        status + " " + type + ": " + error.path("reason").asText(),
-        status == BAD_REQUEST && !type.equals("validation_exception"));
+    String reason = error.path("type").asText() + ": " + error.path("reason").asText();
+    String withoutNames = reason.replaceAll("\\[[^]]*]", "");
+    Fault fault =
+        switch (status) {
+          case BAD_REQUEST ->
+              ABOUT_DOCUMENT.matcher(withoutNames).find() ? Fault.MESSAGE : Fault.EITHER;
+          case SERVER_ERROR -> Fault.EITHER;
+          default -> Fault.DESTINATION;
+        };
+    return new Failure(item, status + " " + reason, fault);
   }
 
   @Override

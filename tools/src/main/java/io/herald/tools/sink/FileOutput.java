@@ -6,6 +6,7 @@ import io.herald.client.ClientSettings;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.tools.pipe.BlockingOutput;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output.Reopening;
 import java.io.BufferedOutputStream;
@@ -173,7 +174,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
         files.computeIfAbsent(each.getKey(), TopicFile::new).write(each.getValue());
       } catch (IOException e) {
         failure = e;
-        each.getValue().forEach(item -> failures.add(new Failure(item, e.toString(), false)));
+        each.getValue()
+            .forEach(item -> failures.add(new Failure(item, e.toString(), Fault.DESTINATION)));
       }
     }
     if (failures.size() == items.size()) {

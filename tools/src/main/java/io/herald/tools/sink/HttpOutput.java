@@ -1,22 +1,26 @@
 package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
-import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.common.file.Reloaded;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
 import io.herald.common.tls.CertificateExpiry;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
+import java.net.http.HttpResponse.BodySubscriber;
+import java.net.http.HttpResponse.BodySubscribers;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,7 +28,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -42,15 +47,10 @@ public final class HttpOutput implements Output {
   private static final String BINARY = "application/octet-stream";
   private static final String BODY = "%s";
   private static final int OK = 200;
+  private static final int BAD_REQUEST = 400;
 
   /** Servers reject longer URLs, and some close the connection instead of returning 414. */
   private static final int GET_BYTES_MAX = 1 << 20;
-
-  /**
-   * Status codes that indicate a bad message (malformed, too large or of the wrong type), so a
-   * retry cannot succeed.
-   */
-  private static final Set<Integer> PERMANENT_FAILURES = Set.of(400, 413, 414, 415, 422);
 
   /** The prefix that maps a message header to an HTTP header, as in POST /pub. */
   private static final String HEADER_PREFIX = "X-Nsqext-";
@@ -62,11 +62,6 @@ public final class HttpOutput implements Output {
   private static final Pattern HEADER_NAME = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
 
   private static final Pattern HEADER_TEXT = Pattern.compile("[ -~]*");
-
-  static {
-    // Some load balancers need a custom Host header, which the JDK rejects by default.
-    System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
-  }
 
   /** Which URLs receive each message. */
   enum Mode {
@@ -166,13 +161,12 @@ public final class HttpOutput implements Output {
   private Path authority;
 
   private final String userAgent;
-  private List<Map.Entry<String, String>> fixedHeaders;
+  private List<FixedHeader> fixedHeaders;
   private List<String> addresses;
   private HttpTargets targets;
   private Map<String, RequestTimes> times;
   private RequestTimes allTimes;
-  private List<CertificateExpiry> certificates = List.of();
-  private HttpClient client;
+  private Reloaded<HttpClient> client;
 
   public HttpOutput(String userAgent) {
     this.userAgent = userAgent;
@@ -192,21 +186,20 @@ public final class HttpOutput implements Output {
         "--http-client-request-timeout should be positive");
     require(contentType.equals(BINARY) || !posts.isEmpty(), "--content-type only used with --post");
     require(!contentType.isEmpty(), "--content-type requires a value when used");
-    headers.forEach(HttpOutput::header);
+    fixedHeaders = headers.stream().map(FixedHeader::parse).toList();
     require(HEADER_TEXT.matcher(contentType).matches(), "--content-type must be one line of ASCII");
     posts.forEach(url -> HttpTargets.check(url, authority));
     gets.forEach(url -> HttpTargets.check(url.replace(BODY, "").replace("%%", "%"), authority));
   }
 
   @Override
-  public List<CertificateExpiry> certificates() {
-    return certificates;
+  public List<CertificateExpiry> certificates() throws IOException {
+    return HttpTargets.expiries(authority);
   }
 
   @Override
   public void open() throws IOException {
     check();
-    fixedHeaders = headers.stream().map(HttpOutput::header).toList();
     addresses = posts.isEmpty() ? gets : posts;
     targets = new HttpTargets(addresses, mode == Mode.EPSILON_GREEDY);
     int each =
@@ -216,27 +209,7 @@ public final class HttpOutput implements Output {
             .distinct()
             .collect(Collectors.toMap(Function.identity(), url -> new RequestTimes(url, each)));
     allTimes = new RequestTimes("aggregate", statusEvery);
-    certificates = HttpTargets.expiries(authority);
-    client =
-        HttpTargets.client(connectTimeout, authority)
-            .followRedirects(HttpClient.Redirect.NORMAL)
-            .build();
-  }
-
-  /** Parses the value of a {@code --header} option. */
-  static Map.Entry<String, String> header(String line) {
-    String[] words = secret(line).split(":", 2);
-    require(
-        words.length == 2 && !words[0].isBlank() && !words[1].isBlank(),
-        "--header value format should be 'key: value'");
-    String name = words[0].strip();
-    String value = words[1].strip();
-    try {
-      HttpRequest.newBuilder().header(name, value);
-    } catch (IllegalArgumentException e) { // otherwise this would only fail on the first message
-      throw new IllegalArgumentException("--header: " + e.getMessage(), e);
-    }
-    return Map.entry(name, value);
+    client = HttpTargets.client(connectTimeout, authority, HttpClient.Redirect.NORMAL);
   }
 
   @Override
@@ -257,55 +230,46 @@ public final class HttpOutput implements Output {
     }
     if (!gets.isEmpty() && item.body().length > GET_BYTES_MAX) {
       return CompletableFuture.completedStage(
-          List.of(new Failure(item, "is too large for a URL; use --post", true)));
+          List.of(new Failure(item, "is too large for a URL; use --post", Fault.MESSAGE)));
     }
     long start = System.nanoTime();
     return send(item, start)
         .thenApply(
-            status -> {
+            failure -> {
               allTimes.add(start);
-              return isGood(status) ? List.of() : List.of(failure(item, status));
+              return failure.stream().toList();
             });
   }
 
-  private static Failure failure(Item item, int status) {
-    String remedy = status / 100 == 3 ? "; use the URL that the server redirects to" : "";
-    return new Failure(
-        item, "got status code " + status + remedy, PERMANENT_FAILURES.contains(status));
-  }
-
-  private boolean isGood(int status) {
-    return gets.isEmpty() ? status / 100 == 2 : status == OK;
-  }
-
-  private CompletionStage<Integer> send(Item item, long start) {
+  private CompletionStage<Optional<Failure>> send(Item item, long start) {
     if (mode == Mode.MULTICAST) {
-      CompletionStage<Integer> last = CompletableFuture.completedStage(OK);
+      CompletionStage<Optional<Failure>> last = CompletableFuture.completedStage(Optional.empty());
       for (String address : addresses) {
         last =
             last.thenCompose(
-                status ->
-                    isGood(status)
+                failure ->
+                    failure.isEmpty()
                         ? request(address, item)
-                        : CompletableFuture.completedStage(status));
+                        : CompletableFuture.completedStage(failure));
       }
       return last;
     }
     HttpTargets.Target target = targets.next(start);
     return request(target.address(), item)
-        .whenComplete((status, failure) -> judge(target, start, status, failure));
+        .whenComplete(
+            (failure, thrown) -> judge(target, start, thrown == null && failure.isEmpty()));
   }
 
-  private void judge(HttpTargets.Target target, long start, Integer status, Throwable failure) {
+  private void judge(HttpTargets.Target target, long start, boolean isStored) {
     long now = System.nanoTime();
-    if (failure == null && isGood(status)) {
+    if (isStored) {
       targets.succeeded(target, now - start);
     } else if (mode != Mode.ROUND_ROBIN) {
       targets.failed(target, now);
     }
   }
 
-  private CompletionStage<Integer> request(String address, Item item) {
+  private CompletionStage<Optional<Failure>> request(String address, Item item) {
     byte[] body = item.body();
     HttpRequest.Builder request =
         gets.isEmpty()
@@ -324,28 +288,61 @@ public final class HttpOutput implements Output {
     if (!item.key().isEmpty()) {
       request.setHeader(KEY_HEADER, escaped(item.key().getBytes(UTF_8)).replace("+", "%20"));
     }
-    fixedHeaders.forEach(each -> request.setHeader(each.getKey(), each.getValue()));
+    fixedHeaders.forEach(each -> each.addTo(request));
     long start = System.nanoTime();
-    return ResponseDeadline.to(client, request.build(), BodyHandlers.discarding())
+    return ResponseDeadline.to(client.current(), request.build(), any -> excerpt())
         .thenApply(
             answer -> {
               times.get(address).add(start);
-              return status(answer);
+              return failure(item, answer);
             })
         .exceptionallyCompose(
             failure -> CompletableFuture.failedStage(HttpTargets.away(address, failure)));
   }
 
-  /**
-   * The status from the server that received the message. After most POST redirects, the JDK sends
-   * a GET without the body.
-   */
-  private int status(HttpResponse<?> answer) {
-    HttpResponse<?> last = answer;
-    while (!posts.isEmpty() && !last.request().method().equals("POST")) {
-      last = last.previousResponse().orElseThrow();
+  /** Keeps the start of a response's body, and discards the rest. */
+  private static BodySubscriber<byte[]> excerpt() {
+    ByteArrayOutputStream start = new ByteArrayOutputStream();
+    return BodySubscribers.mapping(
+        BodySubscribers.ofByteArrayConsumer(
+            part ->
+                part.filter(any -> start.size() < HttpFaults.EXCERPT_BYTES)
+                    .ifPresent(start::writeBytes)),
+        end -> start.toByteArray());
+  }
+
+  private Optional<Failure> failure(Item item, HttpResponse<byte[]> last) {
+    HttpResponse<byte[]> first = last;
+    while (first.previousResponse().isPresent()) {
+      first = first.previousResponse().get();
     }
-    return last.statusCode();
+    HttpResponse<byte[]> response = hasReceivedMessage(last, first.request()) ? last : first;
+    int status = response.statusCode();
+    if (gets.isEmpty() ? status / 100 == 2 : status == OK) {
+      return Optional.empty();
+    }
+    Fault fault = HttpFaults.of(response);
+    String remedy = "";
+    if (status / 100 == 3) {
+      remedy = "; check the credentials, or use the URL that the server redirects to";
+    } else if (status == BAD_REQUEST && fault == Fault.DESTINATION) {
+      remedy = "; check the credentials, and whether the URL needs https://";
+    }
+    return Optional.of(new Failure(item, "got status code " + status + remedy, fault));
+  }
+
+  /**
+   * Whether a response, after any redirects, is about the message. The JDK follows most redirects
+   * of a POST with a GET that has no body, and a redirect may lead to a login page.
+   */
+  private static boolean hasReceivedMessage(HttpResponse<byte[]> response, HttpRequest original) {
+    URI from = original.uri();
+    URI to = response.uri();
+    boolean isSameQuery = Objects.equals(from.getQuery(), to.getQuery());
+    boolean isSamePath = from.getPath().replace("/", "").equals(to.getPath().replace("/", ""));
+    return response.request().method().equals(original.method())
+        && (isSameQuery || original.method().equals("POST"))
+        && ((isSameQuery && isSamePath) || !HttpFaults.isWebPage(response));
   }
 
   /** Like Go's QueryEscape: letters, digits and -_.~ are unchanged, and a space becomes a plus. */

@@ -4,6 +4,7 @@ import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.common.file.Reloaded;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.retry.Backoff;
 import io.herald.common.tls.CertificateExpiry;
@@ -21,12 +22,15 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Chooses among addresses. A failed one is skipped with a backoff of 30 s to 15 minutes. If all
  * have failed, all are tried.
  */
 final class HttpTargets {
+  private static final Logger LOG = LoggerFactory.getLogger(HttpTargets.class);
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofSeconds(30), Duration.ofMinutes(15));
 
@@ -59,14 +63,29 @@ final class HttpTargets {
         "--tls-root-ca-file needs an https:// URL");
   }
 
-  /** {@code authority} is a PEM file with the CAs to trust; null selects the JVM trust store. */
-  static HttpClient.Builder client(Duration connectTimeout, Path authority) throws IOException {
-    HttpClient.Builder client =
-        HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(connectTimeout);
-    return authority == null ? client : client.sslContext(TlsFiles.context(trusting(authority)));
+  /**
+   * A client that is replaced when the CAs change.
+   *
+   * @param authority a PEM file with the CAs to trust; null selects the JVM trust store
+   */
+  static Reloaded<HttpClient> client(
+      Duration connectTimeout, Path authority, HttpClient.Redirect redirects) throws IOException {
+    Reloaded.Loader<HttpClient> loader =
+        () -> {
+          HttpClient.Builder client =
+              HttpClient.newBuilder()
+                  .version(HttpClient.Version.HTTP_1_1)
+                  .connectTimeout(connectTimeout)
+                  .followRedirects(redirects);
+          if (authority != null) {
+            client.sslContext(TlsFiles.context(trusting(authority)));
+          }
+          return client.build();
+        };
+    List<Path> files = Stream.ofNullable(authority).toList();
+    return new Reloaded<>(loader.load(), files, loader, problem -> LOG.warn("{}", problem));
   }
 
-  /** Call it together with {@link #client}, which reads the file only once. */
   static List<CertificateExpiry> expiries(Path authority) throws IOException {
     return TlsFiles.expiries(trusting(authority));
   }

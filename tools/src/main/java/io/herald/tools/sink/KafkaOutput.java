@@ -1,12 +1,13 @@
 package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
-import static io.herald.tools.pipe.PartOptions.secret;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.client.Secret;
 import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.BlockingOutput;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.step.JsonBody;
 import java.io.IOException;
@@ -82,6 +83,7 @@ public final class KafkaOutput extends BlockingOutput {
               + " NAME=@FILE reads a secret from a file.")
   private final Map<String, String> settings = new LinkedHashMap<>();
 
+  private final Map<String, Secret> values = new HashMap<>();
   private JsonPath keyPath;
   private KafkaProducer<byte[], byte[]> producer;
 
@@ -103,6 +105,7 @@ public final class KafkaOutput extends BlockingOutput {
   public void open() {
     check();
     keyPath = key == null ? null : JsonPath.parse(key);
+    settings.forEach((name, value) -> values.put(name, Secret.parse(value)));
     producer = newProducer();
   }
 
@@ -118,7 +121,7 @@ public final class KafkaOutput extends BlockingOutput {
                 ProducerConfig.REQUEST_TIMEOUT_MS_CONFIG, "10000",
                 ProducerConfig.DELIVERY_TIMEOUT_MS_CONFIG, "30000",
                 ProducerConfig.MAX_BLOCK_MS_CONFIG, "10000"));
-    settings.forEach((name, value) -> all.put(name, secret(value)));
+    values.forEach((name, value) -> all.put(name, value.value()));
     return new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
   }
 
@@ -129,10 +132,12 @@ public final class KafkaOutput extends BlockingOutput {
     for (int i = 0; i < answers.size(); i++) {
       Throwable failure = failure(answers.get(i));
       if (failure != null) {
-        failures.add(new Failure(items.get(i), reason(failure), isFinal(failure)));
+        failures.add(new Failure(items.get(i), reason(failure), fault(failure)));
       }
     }
-    if (failures.size() == items.size() && failures.stream().noneMatch(Failure::isFinal)) {
+    if (failures.size() == items.size()
+        && failures.stream().allMatch(each -> each.fault() == Fault.DESTINATION)) {
+      discardProducer();
       throw new IOException(failures.get(0).reason()); // all failed, so the pipe backs off
     }
     return failures;
@@ -157,13 +162,18 @@ public final class KafkaOutput extends BlockingOutput {
         answers.add(answer);
       }
     } catch (KafkaException | IllegalStateException e) {
-      if (producer != null) { // it is unusable now, for example after an authorization failure
-        producer.close(Duration.ZERO);
-        producer = null;
-      }
+      discardProducer(); // it is unusable now, for example after an authorization failure
       throw new IOException(reason(e), e);
     }
     return answers;
+  }
+
+  /** The next producer reads the secrets and certificates again, which may have been rotated. */
+  private void discardProducer() {
+    if (producer != null) {
+      producer.close(Duration.ZERO);
+      producer = null;
+    }
   }
 
   private ProducerRecord<byte[], byte[]> row(Item item) {
@@ -200,12 +210,15 @@ public final class KafkaOutput extends BlockingOutput {
     }
   }
 
-  private static boolean isFinal(Throwable failure) {
-    return failure instanceof RecordTooLargeException
+  private static Fault fault(Throwable failure) {
+    if (failure instanceof RecordTooLargeException
         || failure instanceof RecordBatchTooLargeException
         || failure instanceof InvalidRecordException
-        || failure instanceof InvalidTimestampException
-        || failure instanceof InvalidTopicException;
+        || failure instanceof InvalidTimestampException) {
+      return Fault.MESSAGE;
+    }
+    // The name of a topic comes from both the options and the message.
+    return failure instanceof InvalidTopicException ? Fault.EITHER : Fault.DESTINATION;
   }
 
   private static String reason(Throwable failure) {

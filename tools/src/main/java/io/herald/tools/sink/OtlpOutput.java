@@ -2,6 +2,7 @@ package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
 
+import io.herald.common.file.Reloaded;
 import io.herald.common.http.BoundedBody;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
@@ -11,6 +12,7 @@ import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.otlp.LogEntry;
 import io.herald.protocol.otlp.OtlpEncoding;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsPartialSuccess;
@@ -29,11 +31,9 @@ import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.regex.Pattern;
 import java.util.zip.GZIPOutputStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,6 +52,7 @@ public final class OtlpOutput implements Output {
 
   private static final int RESPONSE_BYTES_MAX = 4 << 20;
   private static final int EXCERPT = 300;
+  private static final int TOO_LARGE = 413;
 
   /**
    * A 400 does not say whether the good records were stored (Loki stores them), so they are sent
@@ -59,8 +60,6 @@ public final class OtlpOutput implements Output {
    * accepted since the last 400.
    */
   private static final int RECORDS_PER_DUPLICATE = 10;
-
-  private static final Pattern WEB_PAGE = Pattern.compile("(?i)<(!doctype )?html");
 
   enum Compression {
     GZIP,
@@ -113,30 +112,28 @@ public final class OtlpOutput implements Output {
   private final LogLimit lossWarnings = new LogLimit(Duration.ofSeconds(30));
   private final AtomicLong acceptedInARow = new AtomicLong();
   private final AtomicLong lost = new AtomicLong();
-  private List<Map.Entry<String, String>> fixedHeaders;
+  private List<FixedHeader> fixedHeaders;
   private String endpoint;
-  private List<CertificateExpiry> certificates = List.of();
-  private HttpClient client;
+  private Reloaded<HttpClient> client;
 
   @Override
   public void check() {
     HttpTargets.check(url, authority);
     require(parallel > 0, "--parallel must be positive");
     require(timeout.compareTo(Duration.ZERO) > 0, "--timeout must be positive");
-    fixedHeaders = headers.stream().map(HttpOutput::header).toList();
+    fixedHeaders = headers.stream().map(FixedHeader::parse).toList();
   }
 
   @Override
-  public List<CertificateExpiry> certificates() {
-    return certificates;
+  public List<CertificateExpiry> certificates() throws IOException {
+    return HttpTargets.expiries(authority);
   }
 
   @Override
   public void open() throws IOException {
     check();
     endpoint = url.replaceFirst("^(\\w+://[^/?]+)/?(?=\\?|$)", "$1/v1/logs");
-    certificates = HttpTargets.expiries(authority);
-    client = HttpTargets.client(timeout, authority).build();
+    client = HttpTargets.client(timeout, authority, HttpClient.Redirect.NEVER);
   }
 
   @Override
@@ -160,7 +157,7 @@ public final class OtlpOutput implements Output {
     }
     HttpRequest.Builder request =
         HttpUrl.request(endpoint).timeout(timeout).header("User-Agent", "herald");
-    fixedHeaders.forEach(each -> request.setHeader(each.getKey(), each.getValue()));
+    fixedHeaders.forEach(each -> each.addTo(request));
     if (compression == Compression.GZIP) {
       request.setHeader("Content-Encoding", "gzip");
       body = gzip(body);
@@ -168,13 +165,14 @@ public final class OtlpOutput implements Output {
     request
         .setHeader("Content-Type", OtlpEncoding.PROTOBUF.mediaType())
         .POST(BodyPublishers.ofByteArray(body));
-    return ResponseDeadline.to(client, request.build(), BoundedBody.upTo(RESPONSE_BYTES_MAX))
+    return ResponseDeadline.to(
+            client.current(), request.build(), BoundedBody.upTo(RESPONSE_BYTES_MAX))
         .exceptionallyCompose(
             failure -> CompletableFuture.failedStage(HttpTargets.away(url, failure)))
         .thenCompose(
             response ->
                 response.statusCode() / 100 == 2
-                    ? accepted(items, response.body())
+                    ? accepted(items, response)
                     : CompletableFuture.failedStage(error(response)));
   }
 
@@ -198,15 +196,15 @@ public final class OtlpOutput implements Output {
    * request is therefore stored or rejected as a whole, whichever is true of most of its records.
    * If it is stored, the rejected ones count in {@link #lostCount}.
    */
-  private CompletionStage<List<Failure>> accepted(List<Item> items, byte[] response) {
+  private CompletionStage<List<Failure>> accepted(List<Item> items, HttpResponse<byte[]> response) {
     ExportLogsPartialSuccess partial;
     try {
-      partial = OtlpEncoding.readResponse(response);
+      partial = OtlpEncoding.readResponse(response.body());
     } catch (IOException unreadable) {
-      String text = excerpt(response);
-      if (WEB_PAGE.matcher(text).find()) { // a login page, or the receiver's user interface
+      if (HttpFaults.isWebPage(response)) { // a login page, or the receiver's user interface
         return CompletableFuture.failedStage(
-            new IOException("this is not an OTLP receiver; it responded: " + text));
+            new IOException(
+                "this is not an OTLP receiver; it responded: " + excerpt(response.body())));
       }
       partial = ExportLogsPartialSuccess.getDefaultInstance();
     }
@@ -219,7 +217,7 @@ public final class OtlpOutput implements Output {
               .formatted(rejected, items.size(), message);
       if (rejected >= items.size() - rejected) {
         return CompletableFuture.completedStage(
-            items.stream().map(item -> new Failure(item, reason, true)).toList());
+            items.stream().map(item -> new Failure(item, reason, Fault.MESSAGE)).toList());
       }
       long total = lost.addAndGet(rejected);
       if (lossWarnings.allows(System.nanoTime())) {
@@ -235,13 +233,14 @@ public final class OtlpOutput implements Output {
   private Exception error(HttpResponse<byte[]> response) {
     String reason =
         ("got status code " + response.statusCode() + " " + excerpt(response.body())).strip();
-    return switch (response.statusCode()) {
-      case 400, 422 -> {
-        acceptedInARow.set(0);
+    return switch (HttpFaults.of(response)) {
+      case MESSAGE -> {
+        if (response.statusCode() != TOO_LARGE) { // the other records may be stored
+          acceptedInARow.set(0);
+        }
         yield new RejectedException(reason);
       }
-      case 413 -> new RejectedException(reason);
-      case 500 -> new ServerErrorException(reason);
+      case EITHER -> new ServerErrorException(reason);
       default ->
           new RetryLaterException(
               reason,

@@ -11,6 +11,7 @@ import io.herald.common.net.Dialer;
 import io.herald.common.text.JsonPath;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.BlockingOutput;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.source.SyslogMessage;
@@ -235,7 +236,8 @@ public final class SyslogOutput extends BlockingOutput {
     for (Item item : items) {
       byte[] message = message(item);
       if (message.length > DATAGRAM_MAX) {
-        failures.add(new Failure(item, message.length + " bytes do not fit into a datagram", true));
+        failures.add(
+            new Failure(item, message.length + " bytes do not fit into a datagram", Fault.MESSAGE));
       } else {
         datagrams.send(new DatagramPacket(message, message.length, server));
       }

@@ -14,6 +14,7 @@ import io.herald.client.Publication;
 import io.herald.client.TlsFiles;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.message.VisitedSites;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.PartOptions;
@@ -248,10 +249,10 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     for (int i = 0; i < items.size(); i++) {
       Throwable reason = answers.get(i).handle((done, failure) -> failure).join();
       if (reason != null) {
-        failures.add(
-            new Failure(
-                items.get(i), reason.getMessage(), BrokerRejectedException.isPermanent(reason)));
-        isUnreachable &= !BrokerRejectedException.isPermanent(reason);
+        boolean isPermanent = BrokerRejectedException.isPermanent(reason);
+        Fault fault = isPermanent ? Fault.MESSAGE : Fault.DESTINATION;
+        failures.add(new Failure(items.get(i), reason.getMessage(), fault));
+        isUnreachable &= !isPermanent;
       }
     }
     return isUnreachable && failures.size() == items.size()

@@ -8,11 +8,11 @@ import io.herald.client.TlsFiles;
 import io.herald.common.net.KeepAlive;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.tls.CertificateExpiry;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
-import io.herald.tools.pipe.MessageFault;
 import io.herald.tools.pipe.TopicPattern;
 import io.herald.tools.step.JsonBody;
 import java.io.IOException;
@@ -380,7 +380,7 @@ public final class SyslogInput implements Input {
     try {
       items.add(parsed(line, sender));
     } catch (RuntimeException | StackOverflowError e) {
-      intake.reject(line, MessageFault.reason(this, e));
+      intake.reject(line, Fault.reason(this, e));
     }
   }
 

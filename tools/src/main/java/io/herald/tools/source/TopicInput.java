@@ -270,7 +270,7 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
           consume(topic, starter);
         }
       }
-    } catch (IOException e) {
+    } catch (IOException | IllegalArgumentException e) { // a TLS file may be missing for a moment
       LOG.warn("cannot get the topics from {}: {}", lookup, e.getMessage());
     }
   }

@@ -179,7 +179,9 @@ class PipeTest {
               return CompletableFuture.failedStage(new ServerErrorException("broken"));
             }
             return CompletableFuture.completedStage(
-                isBusy.get() ? List.of(new Failure(items.get(0), "busy", false)) : List.of());
+                isBusy.get()
+                    ? List.of(new Failure(items.get(0), "busy", Fault.EITHER))
+                    : List.of());
           }
 
           @Override
@@ -208,6 +210,33 @@ class PipeTest {
       assertThat(asked).hasValue(count);
       assertThat(pipe.stats().stored()).isGreaterThan(count - count / 10);
     }
+  }
+
+  /** A requeue would count toward the channel's max-attempts. */
+  @Test
+  void anItemThatTheDestinationDeniesIsKept() throws Exception {
+    AtomicInteger givenBack = new AtomicInteger();
+    Receipt receipt =
+        new Receipt() {
+          @Override
+          public boolean retry(Duration delay) {
+            givenBack.incrementAndGet();
+            return true;
+          }
+        };
+    AtomicBoolean denies = new AtomicBoolean(true);
+    Output output =
+        items ->
+            CompletableFuture.completedStage(
+                denies.getAndSet(false)
+                    ? List.of(new Output.Failure(items.get(0), "403", Fault.DESTINATION))
+                    : List.of());
+
+    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, receipt), List.of(), output)) {
+      pipe.ended().toCompletableFuture().join();
+      assertThat(pipe.stats().stored()).isEqualTo(3);
+    }
+    assertThat(givenBack).hasValue(0);
   }
 
   /** With a pause after each bad item, this would take hours. */

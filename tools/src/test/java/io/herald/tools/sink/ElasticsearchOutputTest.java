@@ -5,10 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.testkit.Await;
+import io.herald.tools.pipe.Fault;
+import io.herald.tools.pipe.Output;
+import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +24,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Elasticsearch error responses; multi-jvm-tests uses a real server. */
@@ -129,6 +137,44 @@ class ElasticsearchOutputTest {
     assertThat(new NumberedInput(3, i -> i == 0 ? "{\"poison\":1}" : "{}").moveTo(output()))
         .isEmpty();
     assertThat(documents).hasSize(3);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "400, mapper_parsing_exception, failed to parse field [n], MESSAGE",
+    "400, illegal_argument_exception, Limit of total fields [1000] has been exceeded, MESSAGE",
+    "400, illegal_argument_exception, pipeline with id [parse] does not exist, EITHER",
+    "400, index_closed_exception, closed, EITHER",
+    "403, security_exception, action [indices:admin/mapping/auto_put] is unauthorized, DESTINATION"
+  })
+  void onlyAnErrorAboutTheDocumentRejectsIt(int status, String type, String reason, Fault fault)
+      throws Exception {
+    strange.set(
+        "{'errors':true,'items':[{'create':{'status':%d,'error':{'type':'%s','reason':'%s'}}}]}"
+            .formatted(status, type, reason)
+            .replace('\'', '"'));
+    ElasticsearchOutput output = output();
+    output.open();
+
+    assertThat(write(output)).extracting(Output.Failure::fault).containsExactly(fault);
+  }
+
+  @Test
+  void aRotatedKeyNeedsNoRestart(@TempDir Path directory) throws Exception {
+    Path key = Files.writeString(directory.resolve("key"), "old");
+    ElasticsearchOutput output = output("--api-key=@" + key);
+    output.open();
+
+    Files.writeString(key, "new");
+
+    Await.until("it is used", () -> write(output).isEmpty() && authorization.equals("ApiKey new"));
+  }
+
+  private static List<Output.Failure> write(Output output) throws Exception {
+    return output
+        .write(List.of(NumberedInput.item(0, "{}", Receipt.NONE)))
+        .toCompletableFuture()
+        .get();
   }
 
   @Test

@@ -9,13 +9,24 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
+import io.herald.client.ClientSettings;
+import io.herald.client.TlsFiles;
 import io.herald.testkit.Await;
+import io.herald.testkit.tls.KeyKind;
+import io.herald.testkit.tls.TestCertificates;
+import io.herald.tools.pipe.Fault;
+import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
@@ -24,6 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -139,6 +151,98 @@ class HttpOutputTest {
     assertThat(stored).containsExactly("good", "good");
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "400, Client sent an HTTP request to an HTTPS server., DESTINATION",
+    "400, <html>The plain HTTP request was sent to HTTPS port, DESTINATION",
+    "400, <html>No required SSL certificate was sent, DESTINATION",
+    "400, This combination of host and port requires TLS., DESTINATION",
+    "400, Unexpected token; see https://example.org/errors, MESSAGE",
+    "401, no, DESTINATION",
+    "403, no, DESTINATION",
+    "404, no, DESTINATION",
+    "413, no, MESSAGE",
+    "415, no, DESTINATION",
+    "418, no, DESTINATION",
+    "500, no, EITHER"
+  })
+  void onlyAnErrorAboutTheMessageRejectsIt(int status, String text, Fault fault) throws Exception {
+    server.createContext("/error", exchange -> respond(exchange, status, text));
+    HttpOutput output = output("/error");
+    output.open();
+
+    assertThat(write(output)).extracting(Output.Failure::fault).containsExactly(fault);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"--post=%s, 307", "--get=%s?m=%%s, 302", "--get=%s/%%s, 302"})
+  void aLoginPageHasNotStoredTheMessage(String option, int status) throws Exception {
+    server.createContext("/login", exchange -> respond(exchange, 200, "<html>Sign in"));
+    server.createContext(
+        "/guarded",
+        exchange -> {
+          exchange.getResponseHeaders().add("Location", "/login");
+          respond(exchange, status, "moved");
+        });
+    String url = "http://127.0.0.1:" + server.getAddress().getPort() + "/guarded";
+    HttpOutput output = NumberedInput.with(new HttpOutput("test"), option.formatted(url));
+    output.open();
+
+    assertThat(write(output)).extracting(Output.Failure::fault).containsExactly(Fault.DESTINATION);
+  }
+
+  @Test
+  void aRotatedHeaderAndCaNeedNoRestart(@TempDir Path directory) throws Exception {
+    TestCertificates authority = TestCertificates.create("new");
+    authority.issue("server", KeyKind.EC_P256).writeTo(directory);
+    HttpsServer secure = HttpsServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    secure.setHttpsConfigurator(
+        new HttpsConfigurator(
+            TlsFiles.context(
+                ClientSettings.DEFAULTS
+                    .with(ClientSettings.TLS_CERT, Optional.of(directory.resolve("cert.pem")))
+                    .with(ClientSettings.TLS_KEY, Optional.of(directory.resolve("key.pem"))))));
+    secure.createContext("/", this::answer);
+    secure.start();
+    try {
+      Path trusted = directory.resolve("trusted.pem");
+      TestCertificates.create("old").writeCa(trusted);
+      Path header = Files.writeString(directory.resolve("header"), "Token: old");
+      HttpOutput output =
+          NumberedInput.with(
+              new HttpOutput("test"),
+              "--post=https://127.0.0.1:" + secure.getAddress().getPort(),
+              "--tls-root-ca-file=" + trusted,
+              "--header=@" + header);
+      assertThat(problem(output)).contains("unknown CA");
+
+      Files.writeString(header, "Token: new");
+      authority.writeCa(trusted);
+
+      Await.until(
+          "the server gets the new token",
+          () ->
+              catchThrowable(() -> write(output)) == null
+                  && headers.getFirst("Token").equals("new"));
+    } finally {
+      secure.stop(0);
+    }
+  }
+
+  private static void respond(HttpExchange exchange, int status, String text) throws IOException {
+    try (exchange) {
+      exchange.sendResponseHeaders(status, text.length());
+      exchange.getResponseBody().write(text.getBytes(UTF_8));
+    }
+  }
+
+  private static List<Output.Failure> write(Output output) throws Exception {
+    return output
+        .write(List.of(NumberedInput.item(0, "message", Receipt.NONE)))
+        .toCompletableFuture()
+        .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+  }
+
   @Test
   void aRedirectThatJavaCannotFollowIsNamed() throws Exception {
     server.createContext(
@@ -160,13 +264,7 @@ class HttpOutputTest {
   /** Why it cannot write. */
   private static String problem(HttpOutput output) throws Exception {
     output.open();
-    Throwable failure =
-        catchThrowable(
-            () ->
-                output
-                    .write(List.of(NumberedInput.item(0, "", Receipt.NONE)))
-                    .toCompletableFuture()
-                    .get(Await.limitMillis(), TimeUnit.MILLISECONDS));
+    Throwable failure = catchThrowable(() -> write(output));
     return failure.getCause().getMessage();
   }
 

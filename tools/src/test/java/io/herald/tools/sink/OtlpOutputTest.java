@@ -8,6 +8,7 @@ import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.protocol.otlp.OtlpEncoding;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Receipt;
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceRequest;
@@ -173,7 +174,7 @@ class OtlpOutputTest {
         .hasSize(3)
         .allMatch(
             each ->
-                each.isFinal()
+                each.fault() == Fault.MESSAGE
                     && each.reason().endsWith("2 of the 3 records in its request: too old"));
     assertThat(output.lostCount()).as("dead letters are not lost").isOne();
   }

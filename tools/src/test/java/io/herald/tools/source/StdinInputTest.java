@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.ActorSystem;
 import io.herald.tools.pipe.Collected;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Output.Failure;
@@ -121,7 +122,7 @@ class StdinInputTest {
     Output rejecting =
         items ->
             CompletableFuture.completedStage(
-                items.stream().map(item -> new Failure(item, "too large", true)).toList());
+                items.stream().map(item -> new Failure(item, "too large", Fault.MESSAGE)).toList());
     Path rejects = directory.resolve("rejects");
     run("one\ntwo\n", List.of(encoding), rejecting, "--rejects=" + rejects);
     assertThat(Files.readString(rejects)).isEqualTo("one\ntwo\n");

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Test;
 
-class MessageFaultTest {
+class FaultTest {
   @Test
   void networkFailuresDoNotRejectAMessageEvenIfTheyAreUnchecked() {
     List<Exception> failures =
@@ -18,8 +18,9 @@ class MessageFaultTest {
             new UnresolvedAddressException(),
             new UnsupportedAddressTypeException());
     assertThat(failures)
-        .noneMatch(MessageFault::is)
-        .noneMatch(failure -> MessageFault.is(new CompletionException(failure)));
-    assertThat(MessageFault.is(new NumberFormatException())).isTrue();
+        .allMatch(failure -> Fault.of(failure) == Fault.DESTINATION)
+        .allMatch(failure -> Fault.of(new CompletionException(failure)) == Fault.DESTINATION);
+    assertThat(Fault.of(new NumberFormatException())).isEqualTo(Fault.MESSAGE);
+    assertThat(Fault.of(new IllegalStateException())).isEqualTo(Fault.EITHER);
   }
 }

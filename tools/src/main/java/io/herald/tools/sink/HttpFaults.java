@@ -1,0 +1,56 @@
+package io.herald.tools.sink;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.herald.tools.pipe.Fault;
+import java.net.http.HttpResponse;
+import java.util.regex.Pattern;
+
+/** Tells what an HTTP error is about, for all outputs that use HTTP. */
+final class HttpFaults {
+  /** How much of a response's body is examined, in bytes. */
+  static final int EXCERPT_BYTES = 2 << 10;
+
+  /**
+   * How servers and proxies word a 400 that denies access. Go, nginx, Apache and Tomcat send one if
+   * a TLS port receives plain HTTP, and nginx also for a missing or expired client certificate.
+   */
+  private static final Pattern DENIAL =
+      Pattern.compile(
+          "plain HTTP|HTTPS (server|port)|requires? (TLS|SSL|HTTPS)|(TLS|SSL|HTTPS) (is )?required"
+              + "|(TLS|SSL|client) certificate|unauthorized|unauthenticated|authorization header"
+              + "|api.?key|header or cookie|invalid host",
+          Pattern.CASE_INSENSITIVE);
+
+  private static final Pattern WEB_PAGE = Pattern.compile("(?i)<(!doctype )?html");
+
+  private HttpFaults() {}
+
+  /** Classifies a response that is not a success. */
+  static Fault of(HttpResponse<byte[]> response) {
+    boolean isMessageInUrl = response.request().method().equals("GET");
+    return switch (response.statusCode()) {
+      case 400 -> isDenial(response) ? Fault.DESTINATION : Fault.MESSAGE;
+      case 413, 422 -> Fault.MESSAGE;
+      case 414 -> isMessageInUrl ? Fault.MESSAGE : Fault.DESTINATION;
+      case 404 -> isMessageInUrl ? Fault.EITHER : Fault.DESTINATION;
+      case 409, 431, 500 -> Fault.EITHER;
+      default -> Fault.DESTINATION;
+    };
+  }
+
+  private static boolean isDenial(HttpResponse<byte[]> response) {
+    return response.headers().firstValue("WWW-Authenticate").isPresent()
+        || DENIAL.matcher(excerpt(response)).find();
+  }
+
+  /** Whether the response is a page for a browser, such as a login form. */
+  static boolean isWebPage(HttpResponse<byte[]> response) {
+    return WEB_PAGE.matcher(excerpt(response)).find();
+  }
+
+  private static String excerpt(HttpResponse<byte[]> response) {
+    byte[] body = response.body() == null ? new byte[0] : response.body(); // null if redirected
+    return new String(body, 0, Math.min(EXCERPT_BYTES, body.length), ISO_8859_1);
+  }
+}
