@@ -43,6 +43,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -132,7 +133,13 @@ class AuthorizationTest {
   /** Every secret may subscribe to everything; {@code trusted} may also publish dead letters. */
   private static void answerAsAuthServer(HttpExchange exchange) throws IOException {
     ASKED.add(exchange.getRequestURI().getQuery());
-    if (exchange.getRequestURI().getQuery().contains("one-channel")) {
+    String secret = exchange.getRequestURI().getQuery().replaceAll(".*secret=|&.*", "");
+    if (secret.startsWith("status-")) {
+      exchange.sendResponseHeaders(Integer.parseInt(secret.substring("status-".length())), -1);
+      exchange.close();
+      return;
+    }
+    if (secret.equals("one-channel")) {
       answer(
           exchange,
           """
@@ -338,6 +345,23 @@ class AuthorizationTest {
     expect(403, "one-channel", finish + "out&channel=c");
     expect(403, "one-channel", "nsqd GET /stats");
     assertThat(ASKED).anyMatch(query -> query.contains("remote_ip=127.0.0.1&secret=one-channel"));
+  }
+
+  /** The 200 has no body, and is therefore invalid. */
+  @ParameterizedTest
+  @CsvSource({"401, 401", "403, 401", "200, 503", "404, 503", "429, 503", "500, 503"})
+  void onlyADenialByAnAuthServerIsPermanent(int ofServer, int expected) throws Exception {
+    for (String request :
+        List.of(
+            "nsqd POST /pub?topic=out x",
+            "nsqd POST /pub?topic=out&cluster=true x",
+            "nsqd POST /v1/logs?topic=out {}",
+            "lookup GET /lookup?topic=out",
+            "console GET /api/topics",
+            "console POST /do/pub?topic=out x")) {
+      expect(expected, "status-" + ofServer, request);
+    }
+    expect(200, "status-" + ofServer, "nsqd GET /ping");
   }
 
   /** This auth server accepts every secret, so it would undo a revocation. */

@@ -132,6 +132,7 @@ public final class AuthServers implements AutoCloseable {
       }
       answer.completeExceptionally(new AuthFailure("the auth servers are busy"));
     }
+    AuthFailure denial = null; // outranks the failures of other servers, whatever their order
     int first = ThreadLocalRandom.current().nextInt(servers.size());
     for (int left = servers.size() - 1; !answer.isDone(); left--) {
       AuthServer server = servers.get((first + left) % servers.size());
@@ -148,8 +149,9 @@ public final class AuthServers implements AutoCloseable {
               left > 0 ? "trying the next server" : "rejecting the client",
               ending);
         }
+        denial = failure.isDenial ? failure : denial;
         if (left == 0) {
-          answer.completeExceptionally(failure);
+          answer.completeExceptionally(denial == null ? failure : denial);
         }
       }
     }
@@ -172,7 +174,8 @@ public final class AuthServers implements AutoCloseable {
         throw stopping();
       } catch (ExecutionException failure) {
         if (!mayRepeat || !mayBeStale(failure.getCause())) {
-          throw new AuthFailure(reason(failure.getCause()));
+          throw new AuthFailure(
+              reason(failure.getCause()), AuthFailure.isDenial(failure.getCause()));
         }
       }
     }
@@ -235,7 +238,8 @@ public final class AuthServers implements AutoCloseable {
     return new BoundedBody(
         bytes -> {
           if (response.statusCode() != 200) {
-            throw new AuthFailure("returned status " + response.statusCode());
+            int status = response.statusCode();
+            throw new AuthFailure("returned status " + status, status == 401 || status == 403);
           }
           if (bytes > RESPONSE_BYTES_MAX) {
             throw new AuthFailure("returned more than " + RESPONSE_BYTES_MAX + " bytes");
@@ -262,8 +266,23 @@ public final class AuthServers implements AutoCloseable {
   public static final class AuthFailure extends Exception {
     private static final long serialVersionUID = 1L;
 
+    private final boolean isDenial;
+
     public AuthFailure(String reason) {
+      this(reason, false);
+    }
+
+    private AuthFailure(String reason, boolean isDenial) {
       super(reason, null, false, false);
+      this.isDenial = isDenial;
+    }
+
+    /**
+     * Whether a query failed because a server rejected the secret with 401 or 403. After any other
+     * failure, the secret may still be valid.
+     */
+    public static boolean isDenial(Throwable failure) {
+      return failure instanceof AuthFailure known && known.isDenial;
     }
   }
 

@@ -12,16 +12,19 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.stream.javadsl.Flow;
 import akka.util.ByteString;
 import io.herald.broker.auth.AuthGrant;
+import io.herald.broker.auth.AuthServers.AuthFailure;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.Authenticator.Credentials;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
+import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
+import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpPort.Scheme;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
@@ -49,6 +52,10 @@ public final class HttpGate {
   public static final AttributeKey<Granted> GRANTED =
       AttributeKey.create("herald-granted", Granted.class);
 
+  /** The bearer token about which no auth server could decide. */
+  private static final AttributeKey<Undecided> UNDECIDED =
+      AttributeKey.create("herald-undecided", Undecided.class);
+
   private static final String BEARER = "Bearer ";
 
   /** The protocol name that Java reports for a session without a handshake. */
@@ -60,6 +67,14 @@ public final class HttpGate {
     @Override
     public String toString() {
       return caller.name();
+    }
+  }
+
+  private record Undecided(String secret) {
+    /** Omits the secret. */
+    @Override
+    public String toString() {
+      return "undecided";
     }
   }
 
@@ -152,19 +167,29 @@ public final class HttpGate {
           !authenticator.hasServers() || tokenOf(request).isEmpty() || callerOf(request).isPresent()
               ? Optional.empty()
               : authenticator.query(credentialsOf(request));
-      return query.isEmpty()
-          ? site.handle(request)
-          : query
-              .get()
-              .handle((grant, failure) -> Optional.ofNullable(grant))
-              .thenComposeAsync(grant -> handle(site, request, grant, runtime), runtime.executor());
+      if (query.isEmpty()) {
+        return site.handle(request);
+      }
+      CompletableFuture<AuthGrant> asked = query.get();
+      request
+          .getAttribute(HttpConnection.CANCELLATION)
+          .ifPresent(client -> client.during(asked, Signal.CLOSED, () -> asked.cancel(false)));
+      return asked
+          .handleAsync(
+              (grant, failure) ->
+                  failure == null || AuthFailure.isDenial(failure)
+                      ? handle(site, request, grant, runtime)
+                      : site.handle(
+                          request.addAttribute(UNDECIDED, new Undecided(tokenOf(request)))),
+              runtime.executor())
+          .thenCompose(response -> response);
     };
   }
 
+  /** Handles a request about which an auth server has decided; the grant is null after a denial. */
   private static CompletionStage<HttpResponse> handle(
-      HttpSite site, HttpRequest request, Optional<AuthGrant> given, HttpRuntime runtime) {
-    AuthGrant grant = given.filter(any -> !any.caller().permissions().isEmpty()).orElse(null);
-    if (grant == null) {
+      HttpSite site, HttpRequest request, AuthGrant grant, HttpRuntime runtime) {
+    if (grant == null || grant.caller().permissions().isEmpty()) {
       return site.handle(request); // the site rejects and audits it
     }
     HeapBudget budget = runtime.memory().budget();
@@ -178,8 +203,18 @@ public final class HttpGate {
         .whenComplete((response, failure) -> budget.add(-grant.heapBytes()));
   }
 
-  /** The 401 error for an unknown caller, which tells a missing token from an invalid one. */
+  private static boolean isUndecided(HttpRequest request) {
+    return request.getAttribute(UNDECIDED).equals(Optional.of(new Undecided(tokenOf(request))));
+  }
+
+  /**
+   * The error for an unknown caller: 401, which tells a missing token from an invalid one, or 503
+   * if the auth servers are unavailable, because log shippers drop their batch after a 401.
+   */
   public static HttpError unauthenticated(HttpRequest request) {
+    if (isUndecided(request)) {
+      return new HttpError(503, "NOT_AVAILABLE", "no auth server is available; try again later");
+    }
     return new HttpError(401, tokenOf(request).isEmpty() ? "UNAUTHORIZED" : "INVALID_TOKEN");
   }
 
@@ -239,6 +274,9 @@ public final class HttpGate {
         exchange.restrict();
       }
       return Optional.empty();
+    }
+    if (caller.isEmpty() && isUndecided(exchange.request())) {
+      return Optional.of(exchange.rejection(unauthenticated(exchange.request())));
     }
     if (caller.isEmpty()) {
       return wantsTokens()
