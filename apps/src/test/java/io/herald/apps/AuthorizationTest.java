@@ -377,7 +377,38 @@ class AuthorizationTest {
       unlisted.send(CommandBytes.auth(revoked));
       assertThat(unlisted.reply().text()).startsWith("E_AUTH_FAILED ").contains("token is invalid");
     }
+    String token = TOKENS.get("root");
+    for (String secret : List.of("Bearer " + token, '"' + token + '"', token.replace("", "\0"))) {
+      try (NsqConnection wrapped = node.connection()) {
+        wrapped.send(CommandBytes.auth(secret));
+        assertThat(wrapped.reply().text()).startsWith("E_AUTH_FAILED ");
+      }
+    }
+    expect(401, "Bearer " + token, "nsqd GET /stats");
     assertThat(ASKED).noneMatch(query -> query.contains("herald_"));
+  }
+
+  @Test
+  void aMisplacedTokenIsInNoErrorOrStatistic() throws Exception {
+    String token = TOKENS.get("root");
+    for (String line : List.of(token, "SUB " + token + " c", "SUB t x" + token + "x")) {
+      try (NsqConnection client = node.connection()) {
+        client.auth(token);
+        client.send(line + "\n");
+        assertThat(client.reply().text()).startsWith("E_").doesNotContain(token);
+      }
+    }
+    for (String query : List.of("topic=" + token, "topic=t&" + token + "x=1")) {
+      assertThat(expect(400, "root", "nsqd POST /topic/config?" + query)).doesNotContain(token);
+    }
+    try (NsqConnection client = node.connection()) {
+      client.identify("{\"client_id\":\"%1$s\",\"user_agent\":\"a/%1$s\"}".formatted(token));
+      client.auth(token);
+      client.sub("named", "c");
+      for (String path : List.of("/stats?format=json", "/connections", "/metrics", "/audit")) {
+        assertThat(expect(200, "root", "nsqd GET " + path)).doesNotContain(token);
+      }
+    }
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.herald.config;
 
+import io.herald.common.text.Tokens;
 import java.util.regex.Pattern;
 
 /** Masks what a reader must not learn: credentials in settings and logs, and paths in errors. */
@@ -8,9 +9,6 @@ public final class Secrets {
 
   /** Replaces the reason why a node is unhealthy, which may name any topic. */
   public static final String HIDDEN_REASON = "see the node's log";
-
-  /** A token that {@code herald token} has made, wherever a client has put it. */
-  private static final Pattern TOKEN = Pattern.compile("herald_[\\w-]{43}(?![\\w-])");
 
   private static final Pattern LABELED =
       Pattern.compile(
@@ -24,7 +22,7 @@ public final class Secrets {
 
   /** Masks the recognizable credentials in a text for the log. */
   public static String maskCredentials(String text) {
-    String labeled = LABELED.matcher(TOKEN.matcher(text).replaceAll("...")).replaceAll("$1...");
+    String labeled = LABELED.matcher(Tokens.mask(text)).replaceAll("$1...");
     return USER_INFO.matcher(labeled).replaceAll("://...@");
   }
 

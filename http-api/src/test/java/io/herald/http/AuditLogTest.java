@@ -130,7 +130,7 @@ class AuditLogTest {
 
   @Test
   void credentialsAreMaskedWhereverTheyAre() {
-    String secret = "herald_hunter2" + "x".repeat(36);
+    String secret = "herald_hunter2" + "X".repeat(36);
     List<String> queries =
         List.of(
             "access_token=hunter2",

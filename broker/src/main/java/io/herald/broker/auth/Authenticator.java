@@ -3,6 +3,7 @@ package io.herald.broker.auth;
 import io.herald.broker.auth.AuthServers.AuthQuery;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.broker.tls.ClientTls;
+import io.herald.common.text.Tokens;
 import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
 import java.nio.charset.StandardCharsets;
@@ -118,11 +119,13 @@ public final class Authenticator implements AutoCloseable {
 
   /**
    * Asks the auth servers about a client that is not {@link #listed}; see {@link
-   * AuthServers#query}. Returns empty if there are no auth servers, or if the secret is a Herald
-   * token: an unlisted token must stay revoked and must not be sent to another system.
+   * AuthServers#query}. Returns empty if there are no auth servers, or if the secret contains a
+   * Herald token: an unlisted token must stay revoked and must not be sent to another system.
    */
   public Optional<CompletableFuture<AuthGrant>> query(Credentials credentials) {
-    if (file.isPresent() && BearerToken.hasPrefix(credentials.token())) {
+    // A token may have been wrapped across lines, or read from a file in UTF-16.
+    String secret = credentials.token().replaceAll("[\\s\\x00]", "");
+    if (Tokens.isIn(secret) || (file.isPresent() && BearerToken.hasPrefix(secret))) {
       return Optional.empty();
     }
     String commonName = credentials.subject.flatMap(CertificateSubject::commonName).orElse("");

@@ -1,5 +1,6 @@
 package io.herald.broker.auth;
 
+import io.herald.common.text.Tokens;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -14,9 +15,6 @@ import java.util.HexFormat;
 public final class BearerToken {
   public static final String HASH_PREFIX = "sha256:";
 
-  /** A prefix that lets secret scanners recognize leaked tokens. */
-  private static final String PREFIX = "herald_";
-
   private static final int RANDOM_BYTES = 32;
 
   private BearerToken() {}
@@ -24,12 +22,12 @@ public final class BearerToken {
   public static String random() {
     byte[] bits = new byte[RANDOM_BYTES];
     new SecureRandom().nextBytes(bits);
-    return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
+    return Tokens.PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
   }
 
   /** Whether a secret looks like a token from {@link #random}. */
   static boolean hasPrefix(String secret) {
-    return secret.startsWith(PREFIX);
+    return secret.startsWith(Tokens.PREFIX);
   }
 
   /** The hash of a token as it appears in the file: {@code sha256:} and 64 hex digits. */

@@ -212,9 +212,9 @@ final class Authentication {
 
   private ProtocolException notListed() {
     String problem =
-        authenticator.auth() == AuthSettings.Auth.TOKEN
-            ? "the token is invalid or has been revoked"
-            : "the subject of the client certificate is not in --auth-file";
+        authenticator.auth() == AuthSettings.Auth.CERTIFICATE
+            ? "the subject of the client certificate is not in --auth-file"
+            : "the token is invalid or has been revoked";
     return new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed: " + problem);
   }
 

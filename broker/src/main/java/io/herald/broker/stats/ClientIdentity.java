@@ -1,5 +1,7 @@
 package io.herald.broker.stats;
 
+import io.herald.common.text.Tokens;
+
 /**
  * A client's description of itself (NSQ protocol, IDENTIFY).
  *
@@ -17,6 +19,15 @@ public record ClientIdentity(
     int sampleRate,
     String topologyZone,
     String topologyRegion) {
+
+  /** Masks tokens, because statistics show these fields to other callers. */
+  public ClientIdentity {
+    clientId = Tokens.mask(clientId);
+    hostname = Tokens.mask(hostname);
+    userAgent = Tokens.mask(userAgent);
+    topologyZone = Tokens.mask(topologyZone);
+    topologyRegion = Tokens.mask(topologyRegion);
+  }
 
   /** A client that has not sent IDENTIFY. */
   public static ClientIdentity unknown(String remoteIp) {

@@ -71,7 +71,7 @@ class RejectionsTest {
 
   @Test
   void aClientCanNeitherForgeNorLeakAnything() {
-    String token = "herald_" + "s".repeat(43);
+    String token = "herald_S" + "s".repeat(42);
     rejections.record(Port.TCP, Reason.INVALID, token, "a\nb " + token, "invalid command ssss");
     rejections.record(
         Port.HTTP, Reason.INVALID, "a\"} 1\n", "c", "password=ssss\n" + "x".repeat(9000));

@@ -5,6 +5,7 @@ import akka.http.scaladsl.model.EntityStreamSizeException;
 import akka.stream.AbruptStageTerminationException;
 import io.herald.broker.limit.PublishLimitException;
 import io.herald.broker.request.BrokerException;
+import io.herald.common.text.Tokens;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -80,9 +81,9 @@ public final class HttpError extends RuntimeException {
   }
 
   private HttpError(int status, String code, String message, Object details) {
-    super(message, null, false, false);
+    super(Tokens.mask(message), null, false, false); // it may quote the request
     this.status = status;
-    this.code = code;
+    this.code = Tokens.mask(code);
     this.details = details;
   }
 

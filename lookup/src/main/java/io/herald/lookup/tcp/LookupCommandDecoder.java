@@ -1,5 +1,6 @@
 package io.herald.lookup.tcp;
 
+import io.herald.common.text.Tokens;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -202,6 +203,6 @@ public final class LookupCommandDecoder {
   private void reject(String error, List<LookupCommand> commands) {
     expecting = Expecting.NOTHING;
     buffered.reset();
-    commands.add(new LookupCommand.Rejected(error));
+    commands.add(new LookupCommand.Rejected(Tokens.mask(error)));
   }
 }

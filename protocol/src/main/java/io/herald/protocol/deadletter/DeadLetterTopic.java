@@ -1,5 +1,6 @@
 package io.herald.protocol.deadletter;
 
+import io.herald.common.text.Tokens;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +36,9 @@ public final class DeadLetterTopic {
     }
     String hash = "-" + hash(source);
     int kept = NAME_MAX - hash.length() - SUFFIX.length();
-    return new TopicName(source.substring(0, kept) + hash + SUFFIX);
+    String name = source.substring(0, kept) + hash + SUFFIX;
+    // The hash can complete the form of a token, which no name may contain.
+    return new TopicName(Tokens.isIn(name) ? name.replace('_', '-') : name);
   }
 
   /** Whether the topic's name matches the default naming scheme for dead-letter topics. */

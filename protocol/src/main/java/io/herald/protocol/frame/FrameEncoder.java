@@ -1,5 +1,6 @@
 package io.herald.protocol.frame;
 
+import io.herald.common.text.Tokens;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
@@ -20,9 +21,9 @@ public final class FrameEncoder {
     return frame(FrameType.RESPONSE, data);
   }
 
-  /** An error frame with {@code CODE text}. */
+  /** An error frame with {@code CODE text}, without any token that the text quotes. */
   public static byte[] error(String codeAndText) {
-    return frame(FrameType.ERROR, codeAndText.getBytes(StandardCharsets.UTF_8));
+    return frame(FrameType.ERROR, Tokens.mask(codeAndText).getBytes(StandardCharsets.UTF_8));
   }
 
   private static byte[] frame(FrameType type, byte[] data) {

@@ -1,8 +1,11 @@
 package io.herald.protocol.name;
 
+import io.herald.common.text.Tokens;
+
 /**
  * The rule for topic and channel names: 1 to 64 characters of {@code [.a-zA-Z0-9_-]}, optionally
- * ending in {@code #ephemeral}, which counts toward the limit (NSQ protocol, names).
+ * ending in {@code #ephemeral}, which counts toward the limit (NSQ protocol, names). A name cannot
+ * contain a token, which statistics and lookups would reveal.
  */
 final class NameRule {
   static final int LENGTH_MAX = 64;
@@ -21,7 +24,7 @@ final class NameRule {
         return false;
       }
     }
-    return end > 0;
+    return end > 0 && !Tokens.isIn(name);
   }
 
   private static boolean isOfName(char c) {
