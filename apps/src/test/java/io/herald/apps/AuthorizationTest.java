@@ -58,7 +58,8 @@ class AuthorizationTest {
         "clients":[]},{"channel_name":"c","clients":[{"client_id":"\\u001b[2J\\u009b2J",
         "hostname":"\\u202e\\u001b[H","user_agent":"\\u001b[5m\\r"}]}]},
        {"topic_name":"payments","channels":[]},{"topic_name":"t\\u001b[2J\\u009b\\nforged"}],
-       "producers":[{"client_id":"bank","pub_counts":[{"topic":"payments","count":1}]}]}""";
+       "producers":[{"client_id":"bank","pub_counts":[{"topic":"payments","count":1}]},
+        {"message_count":4711,"pub_counts":[{"topic":"shop","count":1}]}]}""";
 
   private static final HttpClient HTTP = HttpClient.newHttpClient();
   private static final Map<String, String> TOKENS = new HashMap<>();
@@ -234,11 +235,30 @@ class AuthorizationTest {
     assertThat(send("reader", stats + "&format=json").body()).contains("payments", "bank");
     assertThat(send("team", stats + "&format=json").body())
         .contains("shop")
-        .doesNotContain("payments", "bank");
+        .doesNotContain("payments", "bank", ":4711,");
     expect(403, "team", stats + "&topic=payments");
     expect(403, "worker", stats);
     expect(403, "team", "console GET /render?target=nsq.*");
     expect(403, "team", "console GET /api/graphite?metric=rate&target=nsq.*");
+  }
+
+  @Test
+  void aSharedConnectionShowsNoDeliveriesOfOtherTopics() throws Exception {
+    try (NsqConnection router = node.connection().readTimeout(NodeUnderTest.TIMEOUT)) {
+      router.auth(TOKENS.get("root"));
+      router.pub("shop.routed", "x");
+      router.pub("routed", "x");
+      router.sub("routed", "c");
+      router.rdy(1);
+      NodeUnderTest.next(router);
+      String stats = "/stats?format=json&topic=shop.routed";
+      Await.until(
+          "the delivery is counted",
+          () -> json(stats).get("producers").toString().contains("\"message_count\":1,"));
+      JsonNode shown = new ObjectMapper().readTree(expect(200, "team", "nsqd GET " + stats));
+      assertThat(shown.get("producers").toString())
+          .contains("\"ready_count\":0,\"in_flight_count\":0,\"message_count\":0,");
+    }
   }
 
   /** Such a request used to retain the parameter and bounce between two nodes. */

@@ -30,6 +30,9 @@ import java.util.function.Supplier;
 record Forwarding(List<Supplier<RouteTable>> tables) {
   private static final int OUTCOME_UNKNOWN = 504;
 
+  private static final List<String> OF_CONSUMER =
+      List.of("ready_count", "in_flight_count", "message_count", "finish_count", "requeue_count");
+
   /**
    * Sends a request if the user is authorized; otherwise returns the error.
    *
@@ -94,6 +97,11 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
     if (stats.path("producers") instanceof ArrayNode producers) {
 
       producers.removeIf(producer -> producer.path("pub_counts").isEmpty());
+      if (!node.isHerald()) { // nsqd does not say which topic a producer also consumes
+        for (JsonNode producer : producers) {
+          OF_CONSUMER.forEach(field -> ((ObjectNode) producer).put(field, 0));
+        }
+      }
     }
     return new Reply(reply.status(), HeraldJson.write(stats), reply.memory());
   }

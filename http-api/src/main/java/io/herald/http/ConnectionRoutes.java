@@ -54,8 +54,10 @@ record ConnectionRoutes(BrokerStats stats) {
 
   /** A connection with its rates, which must not change while the list is sorted. */
   private record Measured(ClientConnection connection, Rates rates) {
-    static Measured of(ClientConnection connection, Instant now) {
-      return new Measured(connection, connection.rates(now));
+    /** Hidden rates count as 0, or the order of the list would reveal them. */
+    static Measured of(ClientConnection connection, Caller caller, Instant now) {
+      boolean isWhole = hasAllTopics(connection.stats(), caller, Role.MONITOR);
+      return new Measured(connection, isWhole ? connection.rates(now) : new Rates(0, 0));
     }
 
     double rate() {
@@ -74,7 +76,7 @@ record ConnectionRoutes(BrokerStats stats) {
             .filter(each -> isVisible(each.stats(), caller))
             .filter(each -> topic.isEmpty() || topics(each.stats()).anyMatch(topic.get()::equals))
             .filter(each -> text.isEmpty() || contains(each.stats(), text))
-            .map(each -> Measured.of(each, now))
+            .map(each -> Measured.of(each, caller, now))
             .sorted(
                 Comparator.comparingDouble(Measured::rate)
                     .reversed()
@@ -98,7 +100,7 @@ record ConnectionRoutes(BrokerStats stats) {
       throw new HttpError(
           403, "FORBIDDEN", "the connection also uses topics that this caller may not administer");
     }
-    Connection last = shown(Measured.of(connection, NodeClock.instant()), caller);
+    Connection last = shown(Measured.of(connection, caller, NodeClock.instant()), caller);
     String identity = last.identity() == null ? "" : " as " + last.identity();
     exchange.remark(last.remoteAddress() + " " + last.clientId() + identity);
     return connection.close().thenApply(closed -> last);

@@ -145,6 +145,11 @@ record StatsView(
         .toList();
   }
 
+  /** Whether the caller may see a client's deliveries. A producer may consume another topic. */
+  boolean showsDeliveries(ClientStats client) {
+    return client.consumed().map(from -> caller.mayUse(from.topic().value())).orElse(true);
+  }
+
   /** The selected topics that have a publish limit, even if their partitions run elsewhere. */
   List<TopicTraffic> limited() {
     return stats.traffic().withCounts().stream()
@@ -370,8 +375,11 @@ record StatsView(
       json.writeStringField("version", "V2");
       json.writeStringField("remote_address", client.remoteAddress());
       json.writeNumberField("state", client.phase().statsCode());
-      write(client, READY, IN_FLIGHT, MESSAGES, FINISHED, REQUEUED);
-      if (client.value(Count.SLOW) > 0) {
+      boolean isShown = view.showsDeliveries(client);
+      for (Count count : List.of(READY, IN_FLIGHT, MESSAGES, FINISHED, REQUEUED)) {
+        json.writeNumberField(count.field(), isShown ? client.total(count) : 0);
+      }
+      if (isShown && client.value(Count.SLOW) > 0) {
         json.writeBooleanField(Count.SLOW.field(), true);
       }
       json.writeNumberField("connect_ts", client.connectedAt().getEpochSecond());
