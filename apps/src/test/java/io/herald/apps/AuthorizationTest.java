@@ -16,6 +16,7 @@ import io.herald.config.SettingException;
 import io.herald.http.route.AuditLog;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
@@ -428,6 +429,36 @@ class AuthorizationTest {
       for (String path : List.of("/stats?format=json", "/connections", "/metrics", "/audit")) {
         assertThat(expect(200, "root", "nsqd GET " + path)).doesNotContain(token);
       }
+    }
+  }
+
+  @Test
+  void changesAndDenialsOnTheTcpPortAreAudited() throws Exception {
+    try (CapturedLog audit = CapturedLog.of(AuditLog.NAME)) {
+      overTcp("root", "SUB_ORDERED audited c 0");
+      overTcp("root", "SUB_ORDERED audited c 0"); // changes nothing
+      overTcp("consumer", "SUB_ORDERED audited c 0");
+      overTcp("consumer", "SUB_ORDERED audited d 0");
+      overTcp("reader", "SUB audited c");
+      overTcp("", "SUB audited c");
+      assertThat(audit.lines())
+          .filteredOn(line -> line.contains("topic=audited"))
+          .map(line -> line.replaceAll(" (topic|from)=\\S+", ""))
+          .containsExactly(
+              "who=root what=\"TCP SUB_ORDERED\" channel=c result=200",
+              "who=consumer what=\"TCP SUB_ORDERED\" channel=d result=403",
+              "who=reader what=\"TCP SUB\" channel=c result=403",
+              "who=- what=\"TCP SUB\" channel=c result=401");
+    }
+  }
+
+  private static void overTcp(String caller, String line) throws IOException {
+    try (NsqConnection client = node.connection().readTimeout(NodeUnderTest.TIMEOUT)) {
+      if (!caller.isEmpty()) {
+        client.auth(TOKENS.get(caller));
+      }
+      client.send(line + "\n");
+      client.reply();
     }
   }
 

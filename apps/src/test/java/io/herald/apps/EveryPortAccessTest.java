@@ -256,8 +256,10 @@ class EveryPortAccessTest {
     assertThat(mismatches).isEmpty();
     assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
         .filteredOn(entry -> entry.topic().equals("tcp") && entry.what().startsWith("TCP "))
+        .filteredOn(entry -> entry.result() == 200)
         .extracting(entry -> entry.who() + " " + entry.what())
-        .containsOnly("admin TCP SUB_ADVANCED", "admin TCP INTERNAL_CREATE_TOPIC");
+        .containsOnly(
+            "admin TCP SUB_ADVANCED", "admin TCP SUB_ORDERED", "admin TCP INTERNAL_CREATE_TOPIC");
   }
 
   private static String overTcp(RunningNode node, String caller, byte[] command)

@@ -131,6 +131,8 @@ public sealed interface ConnectionMessage {
   record SettleFailed(List<Failure> failures) implements ChannelMessage {}
 
   record Failure(ErrorCode code, String text) {
+    private static final String DENIED =
+        " failed no permission to publish to the dead-letter topic; requeued instead";
 
     /**
      * The message is not, or is no longer, in flight to this client.
@@ -162,11 +164,12 @@ public sealed interface ConnectionMessage {
 
     /** The client is not authorized to dead-letter the message, so it is requeued instead. */
     public static Failure deadLetterDenied(long messageId) {
-      return new Failure(
-          ErrorCode.E_REQ_FAILED,
-          "REQ "
-              + MessageId.toString(messageId)
-              + " failed no permission to publish to the dead-letter topic; requeued instead");
+      return new Failure(ErrorCode.E_REQ_FAILED, "REQ " + MessageId.toString(messageId) + DENIED);
+    }
+
+    /** Whether this is a {@link #deadLetterDenied}. */
+    public boolean deniesAccess() {
+      return text.endsWith(DENIED);
     }
   }
 
@@ -191,8 +194,13 @@ public sealed interface ConnectionMessage {
   /** The command that the connection is waiting for has failed on this node. */
   record CommandFailed(BrokerException reason) implements Message {}
 
-  /** The result of an auth query; empty if no server returned a valid response. */
-  record AuthAnswered(Optional<AuthGrant> grant) implements Message {}
+  /**
+   * The result of an auth query.
+   *
+   * @param grant empty if no server returned one
+   * @param isDenied whether a server rejected the secret
+   */
+  record AuthAnswered(Optional<AuthGrant> grant, boolean isDenied) implements Message {}
 
   /** The {@code --auth-file} was reloaded, so the client's permissions must be checked again. */
   enum CallersReloaded implements Message {

@@ -5,11 +5,15 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AuthAnswered;
+import io.herald.broker.api.ConnectionMessage.Failure;
+import io.herald.broker.api.ConnectionMessage.SettleFailed;
 import io.herald.broker.auth.AuthGrant;
+import io.herald.broker.auth.AuthServers.AuthFailure;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.Authenticator.Credentials;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
+import io.herald.broker.connection.ConnectionContext.Denial;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.broker.stats.ClientStats;
 import io.herald.cluster.runtime.NodeClock;
@@ -27,6 +31,7 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import javax.security.auth.x500.X500Principal;
 
 /**
@@ -46,6 +51,7 @@ final class Authentication {
   private static final int TOPICS_MAX = 64;
 
   private final Authenticator authenticator;
+  private final Consumer<Denial> audit;
   private final ActorRef<ConnectionMessage> self;
   private final OutboundQueue outbound;
   private final ClientStats stats;
@@ -69,11 +75,13 @@ final class Authentication {
 
   Authentication(
       Authenticator authenticator,
+      Consumer<Denial> audit,
       ActorRef<ConnectionMessage> self,
       OutboundQueue outbound,
       ClientStats stats,
       String remoteIp) {
     this.authenticator = authenticator;
+    this.audit = audit;
     this.self = self;
     this.outbound = outbound;
     outbound.restrict();
@@ -143,12 +151,14 @@ final class Authentication {
       if (!isListed) {
         return; // authorized by an auth server, so the file does not apply
       }
+      audit(false, "AUTH", "", "");
       throw new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed: access has been revoked");
     }
     if (sub != null) {
       requireConsume(sub);
     }
     if (couldDeadLetter && !allowsDeadLetters(sub)) {
+      audit(true, sub.kind().name(), sub.topic().value(), sub.channel().value());
       throw new ProtocolException(
           ErrorCode.E_UNAUTHORIZED, "AUTH no longer allows dead letters; subscribe again");
     }
@@ -156,7 +166,7 @@ final class Authentication {
 
   /** Whether the command may be executed now; if not, it waits for the grant to be renewed. */
   boolean admits(ClientCommand.Publish publish) throws ProtocolException {
-    requireAuth(publish.word());
+    requireAuth(publish.word(), publish.topic(), "");
     if (isExpired()) {
       awaitGrant(publish.copied());
       return false;
@@ -167,7 +177,7 @@ final class Authentication {
 
   /** Whether the rest of a publish may be received now; if not, the grant is being renewed. */
   boolean admits(Unfinished publish) throws ProtocolException {
-    requireAuth(publish.command());
+    requireAuth(publish.command(), publish.topic(), "");
     if (isExpired() && !allowsPublish(publish.topic())) {
       awaitGrant(new ClientCommand.Nop()); // a placeholder; the publish stays in the decoder
       return false;
@@ -178,7 +188,7 @@ final class Authentication {
 
   /** Whether the command may be executed now; if not, it waits for the grant to be renewed. */
   boolean admits(Sub wanted) throws ProtocolException {
-    requireAuth("SUB");
+    requireAuth("SUB", wanted.topic(), wanted.channel().value());
     if (isExpired()) {
       awaitGrant(wanted);
       return false;
@@ -202,8 +212,9 @@ final class Authentication {
   }
 
   /** Rejects a command unless the client has sent AUTH, or its certificate identifies it. */
-  void requireAuth(String command) throws ProtocolException {
+  void requireAuth(String command, TopicName topic, String channel) throws ProtocolException {
     if (caller == null && !findListed()) {
+      audit(false, command, topic.value(), channel);
       throw authenticator.needsSecret()
           ? new ProtocolException(ErrorCode.E_AUTH_FIRST, "AUTH required before " + command)
           : notListed();
@@ -253,13 +264,16 @@ final class Authentication {
 
   @SuppressWarnings("FutureReturnValueIgnored") // sending to an actor cannot fail
   private void ask() throws ProtocolException {
-    CompletableFuture<AuthGrant> asked =
-        authenticator.query(credentials()).orElseThrow(this::notListed);
+    CompletableFuture<AuthGrant> asked = authenticator.query(credentials()).orElse(null);
+    if (asked == null) {
+      audit(false, "AUTH", "", "");
+      throw notListed();
+    }
     pendingQuery = asked;
     asked.whenComplete(
         (answer, failure) -> {
           if (!asked.isCancelled()) {
-            self.tell(new AuthAnswered(Optional.ofNullable(answer)));
+            self.tell(new AuthAnswered(Optional.ofNullable(answer), AuthFailure.isDenial(failure)));
           }
         });
   }
@@ -269,10 +283,15 @@ final class Authentication {
    *
    * @return the command that was waiting for the grant; null for AUTH, whose reply is now queued
    */
-  ClientCommand answered(Optional<AuthGrant> given) throws ProtocolException {
+  ClientCommand answered(AuthAnswered result) throws ProtocolException {
     pendingQuery = null;
+    if (result.isDenied()) {
+      audit(false, "AUTH", "", "");
+    }
     AuthGrant answer =
-        given.orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
+        result
+            .grant()
+            .orElseThrow(() -> new ProtocolException(ErrorCode.E_AUTH_FAILED, "AUTH failed"));
     if (!findListed()) { // a reload of the callers file may have added this client
       identify(answer.caller(), answer.identityUrl());
     }
@@ -283,6 +302,7 @@ final class Authentication {
       return command;
     }
     if (caller.permissions().isEmpty()) {
+      audit(false, "AUTH", "", "");
       throw new ProtocolException(ErrorCode.E_UNAUTHORIZED, "AUTH no authorizations found");
     }
     reply(answer.identityUrl());
@@ -305,7 +325,20 @@ final class Authentication {
     }
   }
 
-  private static ProtocolException unauthorized(String command, String topic, String channel) {
+  /** Audits a denied dead letter, about which the channel decides. */
+  void settleFailed(SettleFailed failed) {
+    if (failed.failures().stream().anyMatch(Failure::deniesAccess)) {
+      audit(true, "REQ", sub.topic().value(), sub.channel().value());
+    }
+  }
+
+  private void audit(boolean isAuthenticated, String command, String topic, String channel) {
+    String name = caller == null ? subject.map(X500Principal::getName).orElse("") : caller.name();
+    audit.accept(new Denial(name, isAuthenticated, command, topic, channel, remoteIp));
+  }
+
+  private ProtocolException unauthorized(String command, String topic, String channel) {
+    audit(true, command, topic, channel);
     return new ProtocolException(
         ErrorCode.E_UNAUTHORIZED,
         "AUTH failed for " + command + " on \"" + topic + "\" \"" + channel + "\"");

@@ -14,6 +14,7 @@ import io.herald.config.BrokerSettings;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.CommandLimits;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -49,7 +50,28 @@ public record ConnectionContext(
      * {@link io.herald.broker.request.BrokerException}.
      */
     CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp);
+
+    /** Whether {@link #execute} would use the caller's admin role for a change. */
+    default CompletionStage<Boolean> isAdminChange(ClientCommand command, Caller caller) {
+      return CompletableFuture.completedStage(true);
+    }
+
+    /** Receives the denials that a connection makes itself, for the audit log. Must not block. */
+    default void denied(Denial denial) {}
   }
+
+  /**
+   * A command that the client may not send. Values that are unknown or do not apply are empty.
+   *
+   * @param isAuthenticated false if the credentials were missing or invalid
+   */
+  public record Denial(
+      String caller,
+      boolean isAuthenticated,
+      String command,
+      String topic,
+      String channel,
+      String remoteIp) {}
 
   private static final int LINE_BYTES_MAX = 16 << 10; // as in nsqd
 

@@ -16,6 +16,7 @@ import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.ConnectionMessage.Failure;
 import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.SettleFailed;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.api.ConnectionMessage.TopicExpanded;
@@ -179,7 +180,13 @@ final class ConnectionSession {
     this.publishing = new Publishing(context, id, self, outbound, stats);
     this.authentication =
         context.authenticator().protectsTcp()
-            ? new Authentication(context.authenticator(), self, outbound, stats, remoteIp)
+            ? new Authentication(
+                context.authenticator(),
+                context.administration()::denied,
+                self,
+                outbound,
+                stats,
+                remoteIp)
             : null;
     this.client = NegotiatedSettings.defaults(context.settings(), remoteIp);
     heartbeats.accept(client.heartbeatMillis());
@@ -512,9 +519,9 @@ final class ConnectionSession {
       stopConsuming();
     } else if (command instanceof Auth auth) {
       authenticate(auth);
-    } else if (command instanceof ClientCommand.CreateTopic) {
+    } else if (command instanceof ClientCommand.CreateTopic create) {
       if (authentication != null) {
-        authentication.requireAuth(command.word());
+        authentication.requireAuth(create.word(), create.topic(), "");
       }
       administer(command);
     } else if (!(command instanceof Nop)) {
@@ -800,6 +807,9 @@ final class ConnectionSession {
 
   void received(ConnectionMessage message) {
     if (message instanceof ChannelMessage ofChannel) {
+      if (authentication != null && message instanceof SettleFailed failed) {
+        authentication.settleFailed(failed);
+      }
       subscription.received(ofChannel);
       subscription.send();
       sendReplies();
@@ -890,7 +900,7 @@ final class ConnectionSession {
     try {
       long grantBytes = answered.grant().map(AuthGrant::heapBytes).orElse(0L);
       memory.require(Part.GRANT, grantBytes, ErrorCode.E_AUTH_FAILED, "AUTH");
-      ClientCommand waiting = authentication.answered(answered.grant());
+      ClientCommand waiting = authentication.answered(answered);
       if (waiting != null) {
         execute(waiting);
         publishing.send(); // send it alone: an append's bodies must share one buffer

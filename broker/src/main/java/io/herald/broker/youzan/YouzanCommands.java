@@ -39,6 +39,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,6 +76,21 @@ public final class YouzanCommands implements Administration {
     }
   }
 
+  /** Ordered consumers send SUB_ORDERED whenever they reconnect, which changes nothing. */
+  @Override
+  public CompletionStage<Boolean> isAdminChange(ClientCommand command, Caller caller) {
+    if (!(command instanceof Sub sub)) {
+      return CompletableFuture.completedStage(isAdmin(caller, ((CreateTopic) command).topic()));
+    }
+    boolean isAdmin = isAdmin(caller, sub.topic());
+    if (!isAdmin || sub.kind() != Sub.Kind.SUB_ORDERED) {
+      return CompletableFuture.completedStage(isAdmin);
+    }
+    return sub.channel().isEphemeral()
+        ? CompletableFuture.completedStage(false)
+        : hasConfig(sub, shown -> isOrdered(shown, sub)).thenApply(isOrdered -> !isOrdered);
+  }
+
   private static boolean isAdmin(Caller caller, TopicName topic) {
     return caller.may(Role.ADMIN, topic.value(), "");
   }
@@ -94,21 +110,7 @@ public final class YouzanCommands implements Administration {
    * because it slows down all of the channel's consumers.
    */
   private CompletionStage<Done> requireOrdered(Sub sub) {
-    return broker
-        .ask(sub.topic(), new ShowConfig())
-        .thenApply(answers -> answers.as(ConfigShown.class).get(0))
-        .thenApply(
-            shown ->
-                shown.hasOrderedTopic()
-                    || ChannelSettings.of(shown.values(Optional.of(sub.channel())))
-                        .orderBy()
-                        .isSet())
-        .exceptionallyCompose(
-            failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException rejection
-                        && rejection.reason() == Reason.TOPIC_NOT_FOUND
-                    ? CompletableFuture.completedStage(false)
-                    : CompletableFuture.failedStage(failure))
+    return hasConfig(sub, shown -> shown.hasOrderedTopic() || isOrdered(shown, sub))
         .thenApply(
             isOrdered -> {
               if (!isOrdered) {
@@ -116,6 +118,23 @@ public final class YouzanCommands implements Administration {
               }
               return Done.getInstance();
             });
+  }
+
+  private static boolean isOrdered(ConfigShown shown, Sub sub) {
+    return ChannelSettings.of(shown.values(Optional.of(sub.channel()))).orderBy().isSet();
+  }
+
+  /** Whether the topic exists, and its configuration meets a condition. */
+  private CompletionStage<Boolean> hasConfig(Sub sub, Predicate<ConfigShown> condition) {
+    return broker
+        .ask(sub.topic(), new ShowConfig())
+        .thenApply(answers -> condition.test(answers.as(ConfigShown.class).get(0)))
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.unwrap(failure) instanceof BrokerException rejection
+                        && rejection.reason() == Reason.TOPIC_NOT_FOUND
+                    ? CompletableFuture.completedStage(false)
+                    : CompletableFuture.failedStage(failure));
   }
 
   private CompletionStage<?> createTopic(CreateTopic create) {

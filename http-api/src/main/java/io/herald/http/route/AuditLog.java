@@ -1,12 +1,16 @@
 package io.herald.http.route;
 
+import io.herald.broker.auth.Caller;
 import io.herald.broker.connection.ConnectionContext.Administration;
+import io.herald.broker.connection.ConnectionContext.Denial;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.runtime.LogQueue;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
+import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.CreateTopic;
 import io.herald.protocol.command.ClientCommand.Sub;
@@ -16,6 +20,8 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -109,6 +115,19 @@ public final class AuditLog {
           NodeClock.instant(), cut(who), what, topic, channel, "", cut(value), from, status);
     }
 
+    private static Entry of(Denial denial) {
+      return new Entry(
+          NodeClock.instant(),
+          cut(denial.caller()),
+          "TCP " + denial.command(),
+          denial.topic(),
+          denial.channel(),
+          "",
+          "",
+          denial.remoteIp(),
+          denial.isAuthenticated() ? 403 : 401);
+    }
+
     private static String cut(String sent) {
       String text = Secrets.maskCredentials(sent);
       return text.length() > TEXT_LENGTH_MAX ? text.substring(0, TEXT_LENGTH_MAX) + "..." : text;
@@ -126,9 +145,13 @@ public final class AuditLog {
 
   /** Logs a rejection; {@code who} is empty if the caller is unknown. */
   static void rejected(String who, Exchange exchange, int status) {
-    String ending = exchange.runtime().rejections().suffix(NodeClock.monotonicNanos());
+    rejected(exchange.runtime().rejections(), () -> Entry.of(who, exchange, status));
+  }
+
+  private static void rejected(LogLimit limit, Supplier<Entry> rejection) {
+    String ending = limit.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
-      Entry entry = Entry.of(who, exchange, status);
+      Entry entry = rejection.get();
       remember(entry, REJECTIONS, REJECTIONS_MAX);
       LOG.warn(line(entry) + ending);
     }
@@ -148,15 +171,24 @@ public final class AuditLog {
   }
 
   /**
-   * Adds the audit log to the NSQ commands that need the admin role. The result is the status that
-   * the same change gets over HTTP.
+   * Adds the audit log to port 4150: its denials, and the changes that need the admin role. The
+   * result is the status that the same request gets over HTTP.
    */
   public static Administration auditing(Administration commands) {
-    return (command, caller, remoteIp) -> {
-      if (command instanceof Sub sub && sub.start().isEmpty()) {
-        return commands.execute(command, caller, remoteIp);
-      }
-      if (LogQueue.isAuditBlocked()) {
+    return new Audited(commands, HttpRuntime.rejectionLimit());
+  }
+
+  private record Audited(Administration commands, LogLimit denials) implements Administration {
+    @Override
+    public CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp) {
+      return commands
+          .isAdminChange(command, caller)
+          .thenCompose(isChange -> execute(command, caller, remoteIp, isChange));
+    }
+
+    private CompletionStage<?> execute(
+        ClientCommand command, Caller caller, String remoteIp, boolean isChange) {
+      if (isChange && LogQueue.isAuditBlocked()) {
         return CompletableFuture.failedStage(new BrokerException(Reason.NOT_AVAILABLE, BLOCKED));
       }
       return commands
@@ -164,11 +196,18 @@ public final class AuditLog {
           .whenComplete(
               (done, failure) -> {
                 int status = failure == null ? 200 : HttpError.of(failure).status();
-                if (status != 403) {
+                if (status == 403) {
+                  rejected(denials, () -> Entry.of(caller.name(), command, remoteIp, status));
+                } else if (isChange) {
                   acted(Entry.of(caller.name(), command, remoteIp, status));
                 }
               });
-    };
+    }
+
+    @Override
+    public void denied(Denial denial) {
+      rejected(denials, () -> Entry.of(denial));
+    }
   }
 
   /** The most recent entries of this process, newest first. */

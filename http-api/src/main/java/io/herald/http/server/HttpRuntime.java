@@ -30,6 +30,11 @@ public record HttpRuntime(
   private static final Duration REJECTIONS_INTERVAL = Duration.ofMinutes(1);
   private static final String DISPATCHER = "herald.http-dispatcher";
 
+  /** A new rate limit for rejections in the audit log. */
+  public static LogLimit rejectionLimit() {
+    return new LogLimit(REJECTIONS_MAX, REJECTIONS_INTERVAL);
+  }
+
   public static HttpRuntime of(ActorSystem<?> system) {
     return of(system, ClientMemory.ofThisProcess());
   }
@@ -44,7 +49,7 @@ public record HttpRuntime(
         system,
         ActorMaterializer.create(settings, system.classicSystem(), "http"),
         executor,
-        new LogLimit(REJECTIONS_MAX, REJECTIONS_INTERVAL),
+        rejectionLimit(),
         memory,
         queryTime);
   }
