@@ -294,7 +294,7 @@ public record BrokerSettings(
           .within(0, Integer.MAX_VALUE)
           .describedAs(
               "Maximum number of concurrent NSQ client connections. At the limit, a new"
-                  + " connection replaces one that has not sent a command yet, or is rejected"
+                  + " connection replaces one that has not authenticated or sent a command, or is rejected"
                   + " with an error. 0 = no limit.");
 
   static final Setting<Integer> MAX_CONNECTIONS_PER_ADDRESS =
@@ -309,7 +309,8 @@ public record BrokerSettings(
           .within(Duration.ofMillis(100), Duration.ofHours(1))
           .describedAs(
               "Timeout for the first complete command or HTTP request on a new"
-                  + " connection. A TLS handshake is limited to 5s.");
+                  + " connection, and for authentication if it is required."
+                  + " A TLS handshake is limited to 5s.");
 
   /**
    * An upper bound on the bodies and headers of one append, in bytes. An append is either a command

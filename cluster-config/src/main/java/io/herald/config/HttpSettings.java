@@ -43,7 +43,7 @@ public record HttpSettings(
           .within(1, 1_000_000)
           .describedAs(
               "Maximum number of concurrent connections per HTTP address. At the limit, a"
-                  + " new connection replaces the one that has been idle longest, or waits.");
+                  + " new connection replaces one that has not authenticated or is idle, or waits.");
 
   static final Setting<MetricsDetail> METRICS_DETAIL =
       Setting.of("metrics-detail", ValueType.words(MetricsDetail.class), MetricsDetail.CHANNELS)

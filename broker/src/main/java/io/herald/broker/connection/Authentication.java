@@ -98,9 +98,14 @@ final class Authentication {
     return caller;
   }
 
-  /** Records the subject of the client's certificate, after the TLS handshake. */
+  boolean isAuthenticated() {
+    return caller != null && !caller.permissions().isEmpty();
+  }
+
+  /** Looks up the client's certificate after the TLS handshake, because it may now stay idle. */
   void secured(Optional<X500Principal> certified) {
     subject = certified;
+    findListed();
   }
 
   /** Handles AUTH. Its reply is queued now, or when the auth servers have responded. */

@@ -6,6 +6,7 @@ import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.name.TopicName;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.function.LongPredicate;
 
 /**
  * Tracks the share of {@link HeapBudget#CONNECTIONS} that one connection uses even while idle.
@@ -44,29 +45,36 @@ final class ConnectionMemory {
   }
 
   private final HeapBudget accepted; // where the listener has charged CONNECTION_BYTES
+  private final LongPredicate reclaims;
   private HeapBudget budget;
   private final Map<Part, Long> taken = new EnumMap<>(Part.class);
   private boolean isReleased;
 
-  ConnectionMemory(HeapBudget budget) {
+  /** If the budget is full, {@code reclaims} frees bytes as {@code Slot.reclaim} does. */
+  ConnectionMemory(HeapBudget budget, LongPredicate reclaims) {
+    this.reclaims = reclaims;
     this.accepted = budget;
     this.budget = budget;
   }
 
   /** Charges the connection to a topic, and rejects the command if that exceeds the budget. */
-  synchronized void assign(TopicName topic, ErrorCode code, String command)
-      throws ProtocolException {
-    chargeTo(budget.of(topic));
-    if (!budget.fits(0)) {
-      budget.reportShortage();
+  void assign(TopicName topic, ErrorCode code, String command) throws ProtocolException {
+    HeapBudget ofTopic = accepted.of(topic);
+    chargeTo(ofTopic);
+    if (!reclaims.test(Math.min(ofTopic.excessBytes(0), bytes()))) {
+      ofTopic.reportShortage();
       throw new ProtocolException(code, command + " failed: " + SHORTAGE);
     }
   }
 
-  private void chargeTo(HeapBudget next) {
+  /** The bytes charged for this connection. */
+  synchronized long bytes() {
+    return CONNECTION_BYTES + taken.values().stream().mapToLong(Long::longValue).sum();
+  }
+
+  private synchronized void chargeTo(HeapBudget next) {
     if (!next.owner().equals(budget.owner())) {
-      budget.transfer(
-          CONNECTION_BYTES + taken.values().stream().mapToLong(Long::longValue).sum(), next);
+      budget.transfer(bytes(), next);
       budget = next;
     }
   }
@@ -75,13 +83,25 @@ final class ConnectionMemory {
    * Grows a part's reservation to this size. Returns false if the budget is full, or if this
    * connection's memory has already been released.
    */
-  synchronized boolean tryGrow(Part part, long bytes) {
-    long more = bytes - taken.getOrDefault(part, 0L);
-    if (more > 0 && !isReleased && budget.tryTake(more)) {
-      taken.put(part, bytes);
-      return true;
+  boolean tryGrow(Part part, long bytes) {
+    long missing = grow(part, bytes, false);
+    // Reclaiming locks other connections, so this one must not be locked meanwhile.
+    return missing == 0 || (reclaims.test(missing) && grow(part, bytes, true) == 0);
+  }
+
+  /** Returns the bytes that could not be reserved; 0 on success. */
+  private synchronized long grow(Part part, long bytes, boolean mayOverdraw) {
+    long more = Math.max(0, bytes - taken.getOrDefault(part, 0L));
+    if (more == 0 || isReleased) {
+      return more;
     }
-    return more <= 0;
+    if (mayOverdraw) {
+      budget.add(more);
+    } else if (!budget.tryTake(more)) {
+      return more;
+    }
+    taken.put(part, bytes);
+    return 0;
   }
 
   /** Like {@link #tryGrow}, but rejects the command with the given error on failure. */

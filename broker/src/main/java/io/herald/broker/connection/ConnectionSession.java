@@ -26,6 +26,7 @@ import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.auth.Caller;
+import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.NegotiatedSettings.Features;
 import io.herald.broker.connection.OutboundQueue.Ticket;
@@ -105,7 +106,8 @@ final class ConnectionSession {
   private final Consumer<ActorRef<?>> watch;
   private final CommandDecoder decoder;
   private final OutboundQueue outbound = new OutboundQueue();
-  private final ConnectionMemory memory = new ConnectionMemory(ConnectionMemory.UNASSIGNED);
+  private final Slot slot;
+  private final ConnectionMemory memory;
 
   private final LongConsumer heartbeats;
   private final Publishing publishing;
@@ -164,6 +166,7 @@ final class ConnectionSession {
       ConnectionContext context,
       long id,
       String remoteIp,
+      Slot slot,
       ClientStats stats,
       ActorRef<ConnectionMessage> self,
       Consumer<ActorRef<?>> watch,
@@ -171,6 +174,9 @@ final class ConnectionSession {
     this.context = context;
     this.id = id;
     this.remoteIp = remoteIp;
+    this.slot = slot;
+    this.memory = new ConnectionMemory(ConnectionMemory.UNASSIGNED, slot::reclaim);
+    slot.measuredBy(memory::bytes);
     this.stats = stats;
     this.self = self;
     this.watch = watch;
@@ -307,7 +313,21 @@ final class ConnectionSession {
         || publishing.hasUnsent()
         || isSubscribing()
         || administered != null
-        || (authentication != null && authentication.isWaiting());
+        || awaitsGrant();
+  }
+
+  boolean awaitsGrant() {
+    return authentication != null && authentication.isWaiting();
+  }
+
+  /** Ends the pending state once the client has sent a command, and all that the node requires. */
+  private void establishIfAdmitted() {
+    if (slot.isPending()
+        && hasReceivedCommand
+        && (!context.requiresTls() || stats.transport().tls())
+        && (authentication == null || authentication.isAuthenticated())) {
+      slot.establish();
+    }
   }
 
   boolean awaitsTopic() {
@@ -404,7 +424,7 @@ final class ConnectionSession {
         || administered != null
         || publishing.isWaiting()
         || upgrade != null
-        || (authentication != null && authentication.isWaiting());
+        || awaitsGrant();
   }
 
   private boolean takesCommands() {
@@ -446,6 +466,7 @@ final class ConnectionSession {
       publishing.send(); // sends the publishes that preceded the invalid command
       reject(violation);
     }
+    establishIfAdmitted();
     if (isHeartbeatStale) { // reset the timer once per chunk, not for every IDENTIFY
       isHeartbeatStale = false;
       heartbeats.accept(client.heartbeatMillis());
@@ -617,6 +638,7 @@ final class ConnectionSession {
     if (authentication != null) {
       authentication.secured(CertificateSubject.of(session));
     }
+    establishIfAdmitted();
   }
 
   private void notSecured(Throwable cause) {

@@ -16,6 +16,7 @@ import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.Terminate;
 import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.connection.ClientWatch.Input;
+import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.connection.SocketFlow.Bytes;
 import io.herald.broker.connection.SocketFlow.Output;
 import io.herald.broker.loop.FairScheduler;
@@ -99,7 +100,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private final InetSocketAddress remote;
   private final Channel socket;
   private final Supplier<Input> readAhead;
-  private final Runnable firstCommandReceived;
+  private final Slot slot;
   private final Runnable stopped;
 
   /** Creates a stage, which runs {@code stopped} once the connection has released its memory. */
@@ -109,7 +110,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       InetSocketAddress remote,
       Channel socket,
       Supplier<Input> readAhead,
-      Runnable firstCommandReceived,
+      Slot slot,
       Runnable stopped) {
     this.stopped = stopped;
     this.context = context;
@@ -117,7 +118,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     this.remote = remote;
     this.socket = socket;
     this.readAhead = readAhead;
-    this.firstCommandReceived = firstCommandReceived;
+    this.slot = slot;
   }
 
   @Override
@@ -141,7 +142,6 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
     private ClientStats stats;
     private long beatMillis;
     private int beats;
-    private boolean awaitsFirstCommand = true;
     private long lastReadNanos = NodeClock.monotonicNanos();
     private long lastWriteNanos = lastReadNanos;
     private long countedBytes; // bytes currently charged to ClientMemory
@@ -180,6 +180,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
               context,
               id,
               remoteIp,
+              slot,
               stats,
               self,
               other -> actor.watch(Adapter.toClassic(other)),
@@ -354,14 +355,13 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
       abort(Reason.MEMORY, behavior + " while this node was low on memory");
     }
 
+    /** An auth query has its own timeout, and ends with a grant or an error. */
     private void onFirstCommandDeadline() {
-      abort(Reason.SLOW_REQUEST, "sent no complete command within --first-command-timeout");
-    }
-
-    private void onFirstCommand() {
-      awaitsFirstCommand = false;
-      cancelTimer(FIRST_COMMAND);
-      firstCommandReceived.run();
+      if (slot.isPending() && !session.awaitsGrant()) {
+        String failed =
+            session.hasReceivedCommand() ? "did not authenticate" : "sent no complete command";
+        abort(Reason.SLOW_REQUEST, failed + " within --first-command-timeout");
+      }
     }
 
     /** Runs the timer twice per heartbeat interval, to detect a silent client promptly. */
@@ -489,9 +489,6 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         }
       } finally {
         chunk.release();
-      }
-      if (awaitsFirstCommand && session.hasReceivedCommand()) {
-        onFirstCommand();
       }
       proceed();
     }

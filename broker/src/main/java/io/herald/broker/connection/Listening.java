@@ -114,6 +114,15 @@ public final class Listening {
     return listening.localAddress() instanceof InetSocketAddress bound ? bound.getPort() : -1;
   }
 
+  /**
+   * Closes a connection immediately. TLS would first send close_notify, which a client may never
+   * read.
+   */
+  public static void abort(Channel socket) {
+    ChannelHandlerContext first = socket.pipeline().firstContext();
+    var unused = first == null ? socket.close() : first.close();
+  }
+
   /** A client's address. Unix socket clients have none and are treated as local. */
   public static InetSocketAddress peer(Channel socket) {
     return socket.remoteAddress() instanceof InetSocketAddress remote

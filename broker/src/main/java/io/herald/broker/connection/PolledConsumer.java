@@ -220,7 +220,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     this.connections = connections;
     this.directory = directory;
     this.memory = connections.memory().of(request.topic());
-    this.unforeseen = new ConnectionMemory(memory.budget());
+    this.unforeseen = new ConnectionMemory(memory.budget(), bytes -> false);
     this.request = request;
     this.answer = answer;
     this.id = Connections.nextSecretId();

@@ -1,6 +1,7 @@
 package io.herald.broker.connection;
 
 import static io.herald.broker.connection.ConnectionMemory.CONNECTION_BYTES;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import akka.actor.typed.ActorSystem;
 import akka.stream.ActorAttributes;
@@ -8,12 +9,12 @@ import akka.stream.Materializer;
 import akka.stream.SystemMaterializer;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.RunnableGraph;
+import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.loop.EventLoops;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.OpenFileLimit;
-import io.herald.lookup.tcp.PendingConnections;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.frame.FrameEncoder;
 import io.netty.bootstrap.ServerBootstrap;
@@ -22,8 +23,9 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
+import io.netty.handler.ssl.SslHandler;
 import io.netty.util.NetUtil;
-import java.net.InetAddress;
+import io.netty.util.concurrent.Future;
 import java.net.SocketAddress;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -35,6 +37,9 @@ import java.util.concurrent.CompletionStage;
  */
 public final class TcpListener {
   private static final int BACKLOG = 1024;
+
+  /** How long an evicted connection may take to send its error. */
+  private static final long EVICTION_MILLIS = 100;
 
   private final Channel channel;
 
@@ -61,14 +66,12 @@ public final class TcpListener {
   public static CompletionStage<TcpListener> bind(
       ActorSystem<?> system, EventLoops loops, SocketAddress address, ConnectionContext context) {
     Materializer materializer = SystemMaterializer.get(system).materializer();
-    PendingConnections pending = new PendingConnections();
     ConnectionLimits limits =
         new ConnectionLimits(
             Port.TCP,
             connectionsMax(context.settings().maxConnections()),
             context.settings().maxConnectionsPerAddress(),
-            context.stats().connectionCounters(),
-            pending::closeOldest);
+            context.stats().connectionCounters());
     ServerBootstrap server =
         loops
             .server(address)
@@ -79,12 +82,13 @@ public final class TcpListener {
             BACKLOG,
             SocketFlow.RECEIVE_BYTES_MAX,
             socket -> {
-              if (admits(limits, socket) && fits(socket, pending, context)) {
-                Runnable closer = () -> evict(socket, context);
-                pending.add(closer);
-                socket.closeFuture().addListener(closed -> pending.remove(closer));
+              Slot slot =
+                  limits.slot(
+                      Listening.peer(socket).getAddress(),
+                      reason -> evict(socket, reason, context));
+              if (admits(slot, socket) && fits(socket, slot, context)) {
                 try {
-                  stream(socket, loops, context, () -> pending.remove(closer)).run(materializer);
+                  stream(socket, loops, context, slot).run(materializer);
                 } catch (IllegalStateException failure) {
                   if (!materializer.isShutdown()) {
                     throw failure;
@@ -107,23 +111,22 @@ public final class TcpListener {
   }
 
   /** Whether the connection is admitted. If not, it is closed with an error. */
-  private static boolean admits(ConnectionLimits limits, Channel socket) {
-    InetAddress address = Listening.peer(socket).getAddress();
-    Optional<Reason> rejected = limits.enter(address);
+  private static boolean admits(Slot slot, Channel socket) {
+    slot.measuredBy(() -> CONNECTION_BYTES);
+    Optional<Reason> rejected = slot.enter(true);
     if (rejected.isPresent()) {
       reject(socket, rejected.get());
       return false;
     }
-    socket.closeFuture().addListener(closed -> limits.leave(address));
+    socket.closeFuture().addListener(closed -> slot.leave());
     return true;
   }
 
   /** Reserves a connection's memory, or closes the connection with an error if there is none. */
-  private static boolean fits(
-      Channel socket, PendingConnections pending, ConnectionContext context) {
+  private static boolean fits(Channel socket, Slot slot, ConnectionContext context) {
     HeapBudget budget = ConnectionMemory.UNASSIGNED;
     if (!budget.tryTake(CONNECTION_BYTES)) {
-      if (!pending.closeOldest()) {
+      if (!slot.reclaim(CONNECTION_BYTES)) {
         context
             .stats()
             .rejections()
@@ -146,18 +149,25 @@ public final class TcpListener {
     socket.closeFuture().addListener(closed -> ConnectionMemory.UNASSIGNED.add(-CONNECTION_BYTES));
   }
 
-  /** Closes a connection that has not sent a command, to make room for a new one. */
-  private static void evict(Channel socket, ConnectionContext context) {
+  /** Closes a pending connection to make room for another, even if its client reads nothing. */
+  private static void evict(Channel socket, Reason reason, ConnectionContext context) {
     context
         .stats()
         .rejections()
         .record(
             Port.TCP,
-            Reason.CONNECTION_LIMIT,
+            reason,
             "",
             NetUtil.toSocketAddressString(Listening.peer(socket)),
-            "closed before its first command, because --max-connections was reached");
-    reject(socket, Reason.CONNECTION_LIMIT);
+            "closed to make room, because it had not authenticated or sent a command");
+    reject(socket, reason);
+    SslHandler tls = socket.pipeline().get(SslHandler.class);
+    boolean canWrite = tls == null || tls.handshakeFuture().isDone();
+    Future<?> abort =
+        socket
+            .eventLoop()
+            .schedule(() -> Listening.abort(socket), canWrite ? EVICTION_MILLIS : 0, MILLISECONDS);
+    socket.closeFuture().addListener(closed -> abort.cancel(false));
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the socket is closed even if the write fails
@@ -175,7 +185,7 @@ public final class TcpListener {
   }
 
   private static RunnableGraph<akka.NotUsed> stream(
-      Channel socket, EventLoops loops, ConnectionContext context, Runnable commanded) {
+      Channel socket, EventLoops loops, ConnectionContext context, Slot slot) {
     EventLoop loop = socket.eventLoop();
     SocketFlow flow = new SocketFlow(socket, context.connections().memory());
     ConnectionStage stage =
@@ -185,7 +195,7 @@ public final class TcpListener {
             Listening.peer(socket),
             socket,
             flow::readAhead,
-            commanded,
+            slot,
             () -> releaseWhenClosed(socket));
     return Flow.fromGraph(flow)
         .join(Flow.fromGraph(stage))

@@ -19,6 +19,7 @@ import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.topic.TopicFixtures;
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.Settings;
@@ -26,6 +27,7 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
+import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -88,7 +90,15 @@ final class SessionFixture {
             (command, caller, remoteIp) -> new CompletableFuture<>());
     session =
         new ConnectionSession(
-            context, 1, "10.1.2.3", stats, self.ref(), watched::add, heartbeatIntervals::add);
+            context,
+            1,
+            "10.1.2.3",
+            new ConnectionLimits(Port.TCP, 0, 0, context.stats().connectionCounters())
+                .slot(InetAddress.getLoopbackAddress(), reason -> {}),
+            stats,
+            self.ref(),
+            watched::add,
+            heartbeatIntervals::add);
     send(magic);
   }
 

@@ -141,6 +141,7 @@ public final class HttpGate {
 
   /**
    * The caller of a request, for sites that have no {@link Access}; empty if the caller is unknown.
+   * A known caller also authenticates the connection.
    */
   public Optional<Caller> callerOf(HttpRequest request) {
     if (isOpen()) {
@@ -151,7 +152,11 @@ public final class HttpGate {
             .getAttribute(GRANTED)
             .filter(each -> each.secret.equals(tokenOf(request)))
             .map(Granted::caller);
-    return authenticator.listed(credentialsOf(request)).or(() -> granted);
+    Optional<Caller> caller = authenticator.listed(credentialsOf(request)).or(() -> granted);
+    if (caller.isPresent()) {
+      request.getAttribute(HttpConnection.OF_REQUEST).ifPresent(HttpConnection::authenticated);
+    }
+    return caller;
   }
 
   /**

@@ -33,8 +33,8 @@ import java.util.function.UnaryOperator;
 
 /**
  * Sits between Akka HTTP and the endpoints on each connection. Closes connections that send their
- * first request or a body too slowly, adds the peer's address to each request, and lets an
- * in-flight request finish when the node stops.
+ * first request or a body too slowly or that do not authenticate, adds the peer's address to each
+ * request, and lets an in-flight request finish when the node stops.
  *
  * <pre>
  * requestIn  ─► remote address, minimum body rate ─► requestOut
@@ -137,6 +137,7 @@ final class ConnectionGuard
 
   private final class Logic extends TimerGraphStageLogic {
     private static final String FIRST_REQUEST = "first request";
+    private static final String LAST_RESPONSE = "last response";
     private static final String UNREAD = "unread response";
     private static final Duration READ_TIME = Duration.ofSeconds(10);
 
@@ -167,7 +168,7 @@ final class ConnectionGuard
     public void preStart() {
       var stop = this.<Object>createAsyncCallback(unused -> stop());
       connection.stoppedBy(() -> stop.invoke(this));
-      if (!connection.hasAsked()) {
+      if (!connection.hasAsked() || connection.isPending()) {
         Duration left =
             firstRequestTimeout.minus(connection.age()); // the fast path may have used part of it
         scheduleOnce(FIRST_REQUEST, left.isNegative() ? Duration.ZERO : left);
@@ -177,11 +178,28 @@ final class ConnectionGuard
     @Override
     public void onTimer(Object timer) {
       if (timer.equals(FIRST_REQUEST)) {
-        connection.evict(Reason.SLOW_REQUEST);
+        onDeadline();
+      } else if (timer.equals(LAST_RESPONSE)) {
+        if (connection.isPending()) {
+          connection.evict(Reason.SLOW_REQUEST);
+        }
       } else if (isStalled() && connection.isLowOnMemory()) {
         connection.evict(Reason.MEMORY);
       } else {
         checkLater();
+      }
+    }
+
+    /**
+     * Health probes never authenticate, and a request may be waiting for an auth server, so a
+     * client that has sent its request still gets the response.
+     */
+    private void onDeadline() {
+      if (!connection.hasAsked() || (connection.isPending() && connection.awaitsBody())) {
+        connection.evict(Reason.SLOW_REQUEST);
+      } else if (connection.isPending()) {
+        stop();
+        scheduleOnce(LAST_RESPONSE, READ_TIME);
       }
     }
 
@@ -210,7 +228,6 @@ final class ConnectionGuard
     private HttpRequest begin(HttpRequest request) {
       connection.served();
       rejected.received(request);
-      cancelTimer(FIRST_REQUEST);
       answering = true;
       cancellation = connection.watch().begin(request.entity().isStrict());
       return prepared(request).addAttribute(HttpConnection.CANCELLATION, cancellation);

@@ -5,9 +5,11 @@ import io.herald.common.retry.LogLimit;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.Future;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,18 +27,24 @@ final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   /** Heap for the stream of Akka HTTP and the pipelined requests from one socket read. */
   static final int CONNECTION_BYTES = 64 << 10;
 
+  /** Marks a connection whose memory another port has taken over. */
+  static final AttributeKey<Boolean> RECLAIMED = AttributeKey.valueOf("herald-reclaimed");
+
   private final int connectionsMax;
   private final HeapBudget budget;
-  private final Runnable closeIdlest;
+  private final Runnable closeOne;
+  private final LongPredicate reclaims;
   private final LogLimit shortages = new LogLimit(Duration.ofMinutes(1));
   private int open;
   private Channel waiting; // null if below the limit
   private Future<?> askAgain;
 
-  ConnectionLimit(int connectionsMax, HeapBudget budget, Runnable closeIdlest) {
+  ConnectionLimit(
+      int connectionsMax, HeapBudget budget, Runnable closeOne, LongPredicate reclaims) {
     this.connectionsMax = connectionsMax;
     this.budget = budget;
-    this.closeIdlest = closeIdlest;
+    this.closeOne = closeOne;
+    this.reclaims = reclaims;
   }
 
   @Override
@@ -65,14 +73,21 @@ final class ConnectionLimit extends ChannelInboundHandlerAdapter {
   }
 
   private boolean tryReserve() {
-    return open < connectionsMax && (open < UNCHARGED_MAX || budget.tryTake(CONNECTION_BYTES));
+    return open < connectionsMax
+        && (open < UNCHARGED_MAX || budget.tryTake(CONNECTION_BYTES) || tryReclaim());
+  }
+
+  private boolean tryReclaim() {
+    boolean isFreed = reclaims.test(CONNECTION_BYTES);
+    budget.add(isFreed ? CONNECTION_BYTES : 0);
+    return isFreed;
   }
 
   private void makeRoom(ChannelHandlerContext listener) {
     if (tryReserve()) {
       enterWaiting(listener);
     } else {
-      closeIdlest.run();
+      closeOne.run();
     }
   }
 
@@ -80,13 +95,13 @@ final class ConnectionLimit extends ChannelInboundHandlerAdapter {
     open++;
     connection
         .closeFuture()
-        .addListener(closed -> listener.executor().execute(() -> left(listener)));
+        .addListener(closed -> listener.executor().execute(() -> left(listener, connection)));
     listener.fireChannelRead(connection);
   }
 
-  private void left(ChannelHandlerContext listener) {
+  private void left(ChannelHandlerContext listener, Channel connection) {
     open--;
-    if (waiting != null) {
+    if (waiting != null && !connection.hasAttr(RECLAIMED)) {
       enterWaiting(listener); // takes over the memory
     } else if (open >= UNCHARGED_MAX) {
       budget.add(-CONNECTION_BYTES);

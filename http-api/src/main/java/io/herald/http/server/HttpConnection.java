@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
+import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.BrokerStats;
@@ -22,7 +23,6 @@ import io.herald.lookup.tcp.SocketName;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
-import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.NetUtil;
@@ -87,6 +87,7 @@ public final class HttpConnection {
   private boolean isStopping;
   private HttpClientStats client; // null until it publishes or consumes
   private volatile boolean hasAsked;
+  private volatile Slot slot; // null until a listener has admitted the connection
 
   /** Whether a request is awaiting its response. */
   private volatile boolean isServed;
@@ -149,6 +150,27 @@ public final class HttpConnection {
       client = new HttpClientStats(stats);
     }
     return client;
+  }
+
+  void admittedTo(Slot admitted) {
+    slot = admitted;
+  }
+
+  /** Records that the client has presented valid credentials; see {@link Slot#establish}. */
+  public void authenticated() {
+    if (slot != null) {
+      slot.establish();
+    }
+  }
+
+  /** Whether the client must authenticate, and has not done so. */
+  boolean isPending() {
+    return slot != null && slot.isPending();
+  }
+
+  /** Whether the node is waiting for more of a request body. */
+  boolean awaitsBody() {
+    return bodyDue != NEVER;
   }
 
   RequestWatch watch() {
@@ -353,13 +375,24 @@ public final class HttpConnection {
     if (!ended.isDone()) {
       String why =
           switch (reason) {
-            case SLOW_REQUEST -> "sent no request, or sent it too slowly (--first-command-timeout)";
+            case SLOW_REQUEST ->
+                "sent no request, sent it too slowly, or did not authenticate (--first-command-timeout)";
             case CONNECTION_LIMIT -> "was idle while all connections were in use";
             default -> "had a large request or response while this node was low on memory";
           };
       rejections.record(port, reason, "", SocketName.of(peer), why);
       abort();
     }
+  }
+
+  /** Closes a connection that has not authenticated, to make room for another. */
+  void giveWay(Reason reason) {
+    String why = "closed to make room, because it had not authenticated";
+    rejections.record(port, reason, "", SocketName.of(peer), why);
+    if (reason == Reason.MEMORY) {
+      socket.attr(ConnectionLimit.RECLAIMED).set(true);
+    }
+    abort();
   }
 
   /** Records a failed TLS handshake, which closes the connection automatically. */
@@ -400,17 +433,9 @@ public final class HttpConnection {
     socket.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
   }
 
-  /**
-   * Closes the connection immediately. TLS would first send close_notify, which a client may never
-   * read.
-   */
+  /** Closes the connection immediately. */
   void abort() {
-    ChannelHandlerContext first = socket.pipeline().firstContext();
-    if (first == null) {
-      socket.close();
-    } else {
-      first.close();
-    }
+    Listening.abort(socket);
   }
 
   CompletionStage<Done> ended() {

@@ -3,6 +3,7 @@ package io.herald.http.server;
 import akka.Done;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.connection.ConnectionLimits;
+import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.connection.Listening;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.cluster.node.Rejections.Port;
@@ -26,6 +27,7 @@ public final class HttpListener {
 
   private final ActorSystem<?> system;
   private final ConnectionLimits limits;
+  private final boolean needsCredentials;
 
   /**
    * The open connections, each with a future that completes once it has closed and is no longer
@@ -36,9 +38,15 @@ public final class HttpListener {
   private volatile Channel listening; // null while it is being bound
   private volatile boolean stopping;
 
-  HttpListener(ActorSystem<?> system, Port port, int perAddressMax, ConnectionCounters counters) {
+  HttpListener(
+      ActorSystem<?> system,
+      Port port,
+      int perAddressMax,
+      boolean needsCredentials,
+      ConnectionCounters counters) {
+    this.needsCredentials = needsCredentials;
     this.system = system;
-    this.limits = new ConnectionLimits(port, 0, perAddressMax, counters, () -> false);
+    this.limits = new ConnectionLimits(port, 0, perAddressMax, counters);
   }
 
   HttpListener listeningAt(Channel bound) {
@@ -53,18 +61,42 @@ public final class HttpListener {
 
   /** Tracks a connection until it closes. If it is rejected, closes it and returns false. */
   boolean admit(HttpConnection connection) {
-    if (stopping || limits.enter(connection.peer().getAddress()).isPresent()) {
+    Slot slot = limits.slot(connection.peer().getAddress(), connection::giveWay);
+    slot.measuredBy(
+        () -> open.size() > ConnectionLimit.UNCHARGED_MAX ? ConnectionLimit.CONNECTION_BYTES : 0);
+    connection.admittedTo(slot);
+    if (stopping || slot.enter(needsCredentials).isPresent()) {
       connection.abort();
       return false;
     }
     open.put(connection, new CompletableFuture<>());
-    connection.ended().thenAccept(done -> forget(connection));
+    connection.ended().thenAccept(done -> forget(connection, slot));
     return true;
   }
 
-  private void forget(HttpConnection connection) {
-    limits.leave(connection.peer().getAddress());
+  private void forget(HttpConnection connection, Slot slot) {
+    slot.leave();
     open.remove(connection).complete(Done.getInstance());
+  }
+
+  /** See {@link ConnectionLimits#reclaimElsewhere}. */
+  boolean reclaimElsewhere(long bytes) {
+    return limits.reclaimElsewhere(bytes);
+  }
+
+  /**
+   * Makes room for a new connection by closing one that has not authenticated. If there are only a
+   * few, and all are new, they are probably about to, so an idle connection is closed instead.
+   */
+  void makeRoom() {
+    List<HttpConnection> pending =
+        open.keySet().stream().filter(HttpConnection::isPending).toList();
+    boolean givesWay =
+        pending.size() > Math.max(1, open.size() / 4)
+            || pending.stream().anyMatch(each -> each.age().toNanos() > LONG_NANOS);
+    if (!givesWay || !limits.evictPending()) {
+      closeIdlest();
+    }
   }
 
   /**
@@ -72,7 +104,7 @@ public final class HttpListener {
    * requests occupy most connections loses its oldest one, or its long polls would lock out all
    * other clients. Otherwise, clients that wait for the node are never closed.
    */
-  void closeIdlest() {
+  private void closeIdlest() {
     HttpConnection idlest = null;
     long longest = 0;
     for (HttpConnection connection : open.keySet()) {

@@ -19,6 +19,7 @@ import io.herald.broker.loop.LoopWatchdog;
 import io.herald.broker.stats.ConnectionCounters;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.config.AuthSettings.Auth;
 import io.herald.config.BrokerSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.HttpSettings;
@@ -81,6 +82,7 @@ public final class HttpServer {
   private final Lazy<ServerSettings> settings;
   private final FastPathConnection.Timeouts timeouts;
   private final int backlog;
+  private final boolean needsCredentials;
   private final int bodyRateMin;
 
   public HttpServer(HttpRuntime runtime, Settings settings, ConnectionCounters counters) {
@@ -88,6 +90,7 @@ public final class HttpServer {
     this.http = settings.http();
     this.limits = settings.broker();
     this.counters = counters;
+    this.needsCredentials = settings.auth().auth() != Auth.NONE;
     Config all = runtime.system().settings().config();
     Config server = all.getConfig(OURS);
     this.settings = new Lazy<>(() -> ServerSettings.create(server.atPath(AKKAS).withFallback(all)));
@@ -149,7 +152,10 @@ public final class HttpServer {
             .option(ChannelOption.RECVBUF_ALLOCATOR, new ServerChannelRecvByteBufAllocator())
             .handler(
                 new ConnectionLimit(
-                    http.httpMaxConnections(), HeapBudget.CONNECTIONS, acceptor.open::closeIdlest));
+                    http.httpMaxConnections(),
+                    HeapBudget.CONNECTIONS,
+                    acceptor.open::makeRoom,
+                    acceptor.open::reclaimElsewhere));
     return Listening.start(server, listening, backlog, READ_BYTES_MAX, acceptor::accept)
         .thenApply(acceptor.open::listeningAt);
   }
@@ -222,7 +228,12 @@ public final class HttpServer {
 
     Acceptor(Port port, Scheme scheme, Supplier<SSLEngine> engines, HttpSite site) {
       this.open =
-          new HttpListener(runtime.system(), port, limits.maxConnectionsPerAddress(), counters);
+          new HttpListener(
+              runtime.system(),
+              port,
+              limits.maxConnectionsPerAddress(),
+              needsCredentials,
+              counters);
       this.port = port;
       this.scheme = scheme;
       this.engines = engines;

@@ -13,7 +13,8 @@ class ConnectionLimitTest {
   @Test
   void aConnectionWaitsForMemoryAndAllMemoryIsReturned() {
     HeapBudget budget = new HeapBudget("test", 2L * ConnectionLimit.CONNECTION_BYTES);
-    EmbeddedChannel listener = new EmbeddedChannel(new ConnectionLimit(1024, budget, () -> {}));
+    EmbeddedChannel listener =
+        new EmbeddedChannel(new ConnectionLimit(1024, budget, () -> {}, bytes -> false));
     int fitting = ConnectionLimit.UNCHARGED_MAX + 2;
     List<EmbeddedChannel> clients = new ArrayList<>();
     for (int i = 0; i <= fitting; i++) {

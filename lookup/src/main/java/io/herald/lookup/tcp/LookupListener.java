@@ -50,7 +50,7 @@ public final class LookupListener {
   private final Limits limits;
   private final SharedKillSwitch connections = KillSwitches.shared("lookup-connections");
   private final AtomicInteger open = new AtomicInteger();
-  private final PendingConnections pending = new PendingConnections();
+  private final PendingConnections<Port, Runnable> pending = new PendingConnections<>();
   private final Rejections rejections;
   private volatile boolean isWarm;
 
@@ -129,13 +129,19 @@ public final class LookupListener {
                 Done.getInstance()); // ignored: a failure only slows down the first connection
   }
 
+  private boolean closesPending() {
+    Optional<Runnable> closer = pending.take(any -> true, null);
+    closer.ifPresent(Runnable::run);
+    return closer.isPresent();
+  }
+
   private void accept(Tcp.IncomingConnection connection) {
     String remote = SocketName.of(connection.remoteAddress());
     BiConsumer<Reason, String> rejected =
         isWarm
             ? (reason, why) -> rejections.record(Port.LOOKUP_TCP, reason, "", remote, why)
             : (reason, why) -> {}; // the warm-up ends with an invalid command
-    if (open.incrementAndGet() > limits.connectionsMax() && !pending.closeOldest()) {
+    if (open.incrementAndGet() > limits.connectionsMax() && !closesPending()) {
       rejected.accept(
           Reason.CONNECTION_LIMIT,
           limits.connectionsMax() + " connections are open, which is the limit");

@@ -12,6 +12,7 @@ import akka.stream.stage.InHandler;
 import akka.stream.stage.OutHandler;
 import akka.stream.stage.TimerGraphStageLogic;
 import akka.util.ByteString;
+import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryChange;
@@ -49,7 +50,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
   private final LookupRegistry lookup;
   private final LookupExchange exchange;
   private final Duration idleMax;
-  private final PendingConnections pending;
+  private final PendingConnections<Port, Runnable> pending;
   private final BiConsumer<Reason, String> rejected;
   private final Runnable ended;
 
@@ -58,7 +59,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
       LookupRegistry lookup,
       LookupExchange exchange,
       Duration idleMax,
-      PendingConnections pending,
+      PendingConnections<Port, Runnable> pending,
       BiConsumer<Reason, String> rejected,
       Runnable ended) {
     this.rejected = rejected;
@@ -101,13 +102,13 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
 
     @Override
     public void preStart() {
-      pending.add(closer);
+      pending.add(Port.LOOKUP_TCP, closer);
       scheduleWithFixedDelay(IDLE, idleMax, idleMax);
     }
 
     @Override
     public void postStop() {
-      pending.remove(closer);
+      pending.remove(Port.LOOKUP_TCP, closer);
       disconnect();
       ended.run();
     }
@@ -177,7 +178,7 @@ final class LookupSession extends GraphStage<FlowShape<ByteString, ByteString>> 
       }
       if (!connected) { // changes imply that IDENTIFY has succeeded
         connected = true;
-        pending.remove(closer);
+        pending.remove(Port.LOOKUP_TCP, closer);
         LOG.info("Lookup port: nsqd {} connected", exchange.remoteAddress());
       }
       phase = Phase.ANSWERING;
