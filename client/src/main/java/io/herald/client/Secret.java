@@ -2,14 +2,12 @@ package io.herald.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.common.file.Reloaded;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Predicate;
-import org.slf4j.LoggerFactory;
 
 /**
  * A token or password. If it comes from a file, a change takes effect within a second, so it can be
@@ -37,7 +35,7 @@ public final class Secret {
     this.file = file;
     this.isValid = isValid;
     List<Path> files = file == null ? List.of() : List.of(file);
-    this.value = new Reloaded<>(value, files, this::reread, Secret::warn);
+    this.value = new Reloaded<>(value, files, this::reread);
   }
 
   /** A secret that never changes. */
@@ -97,11 +95,6 @@ public final class Secret {
       throw new FileException(file + " has an invalid value", null);
     }
     return text;
-  }
-
-  /** Creates the logger only now, because that slows down short commands. */
-  private static void warn(String problem) {
-    LoggerFactory.getLogger(Secret.class).warn("{}", problem);
   }
 
   private static String read(Path file) {

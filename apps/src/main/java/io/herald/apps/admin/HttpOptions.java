@@ -2,7 +2,7 @@ package io.herald.apps.admin;
 
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.TlsFileException;
-import io.herald.common.file.Reloaded;
+import io.herald.client.Reloaded;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.pipe.ServerOptions.Server;
 import java.io.IOException;
@@ -60,11 +60,7 @@ class HttpOptions {
             throw new IOException(unusable.getMessage(), unusable);
           }
         };
-    return new Reloaded<>(
-        context(),
-        files,
-        loader,
-        problem -> spec.commandLine().getErr().println("herald: " + problem));
+    return new Reloaded<>(context(), files, loader);
   }
 
   private SSLContext context() throws TlsFileException {

@@ -2,10 +2,10 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.client.Reloaded;
 import io.herald.client.Secret;
 import io.herald.client.TlsFiles;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.common.file.Reloaded;
 import io.herald.common.http.UrlDialer;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;

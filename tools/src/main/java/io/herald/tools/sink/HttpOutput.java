@@ -4,7 +4,7 @@ import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.common.file.Reloaded;
+import io.herald.client.Reloaded;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;
 import io.herald.common.tls.CertificateExpiry;

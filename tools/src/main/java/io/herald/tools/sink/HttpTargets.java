@@ -3,8 +3,8 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
+import io.herald.client.Reloaded;
 import io.herald.client.TlsFiles;
-import io.herald.common.file.Reloaded;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.retry.Backoff;
 import io.herald.common.tls.CertificateExpiry;
@@ -22,15 +22,12 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Chooses among addresses. A failed one is skipped with a backoff of 30 s to 15 minutes. If all
  * have failed, all are tried.
  */
 final class HttpTargets {
-  private static final Logger LOG = LoggerFactory.getLogger(HttpTargets.class);
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofSeconds(30), Duration.ofMinutes(15));
 
@@ -83,7 +80,7 @@ final class HttpTargets {
           return client.build();
         };
     List<Path> files = Stream.ofNullable(authority).toList();
-    return new Reloaded<>(loader.load(), files, loader, problem -> LOG.warn("{}", problem));
+    return new Reloaded<>(loader.load(), files, loader);
   }
 
   static List<CertificateExpiry> expiries(Path authority) throws IOException {

@@ -2,7 +2,7 @@ package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
 
-import io.herald.common.file.Reloaded;
+import io.herald.client.Reloaded;
 import io.herald.common.http.BoundedBody;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.ResponseDeadline;

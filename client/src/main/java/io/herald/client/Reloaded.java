@@ -1,5 +1,6 @@
-package io.herald.common.file;
+package io.herald.client;
 
+import io.herald.common.file.FileStatus;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -8,7 +9,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import org.slf4j.LoggerFactory;
 
 /**
  * A value that is loaded again when the contents of its files change, such as a token or a TLS
@@ -19,7 +20,7 @@ import java.util.function.Consumer;
  */
 public final class Reloaded<T> {
   /** Only this many bytes of each file are compared. */
-  public static final int FILE_BYTES_MAX = 1 << 20;
+  static final int FILE_BYTES_MAX = 1 << 20;
 
   private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -36,7 +37,6 @@ public final class Reloaded<T> {
 
   private final List<Path> files;
   private final Loader<T> loader;
-  private final Consumer<String> warnings;
 
   // Guarded by this.
   private T value;
@@ -44,16 +44,11 @@ public final class Reloaded<T> {
   private long checkedNanos = System.nanoTime();
   private boolean isStale;
 
-  /**
-   * Starts with a value that the caller has loaded, and has thereby validated.
-   *
-   * @param warnings receives the problem when the files become unusable
-   */
-  public Reloaded(T first, List<Path> files, Loader<T> loader, Consumer<String> warnings) {
+  /** Starts with a value that the caller has loaded, and has thereby validated. */
+  public Reloaded(T first, List<Path> files, Loader<T> loader) {
     this.value = first;
     this.files = List.copyOf(files);
     this.loader = loader;
-    this.warnings = warnings;
   }
 
   /** The newest valid value. */
@@ -65,8 +60,9 @@ public final class Reloaded<T> {
         reloadIfChanged();
         isStale = false;
       } catch (IOException | IllegalArgumentException unusable) {
-        if (!isStale) {
-          warnings.accept(unusable.getMessage() + "; using its previous contents");
+        if (!isStale) { // creating the logger any earlier would slow down short commands
+          LoggerFactory.getLogger(Reloaded.class)
+              .warn("{}; using its previous contents", unusable.getMessage());
         }
         isStale = true;
       }
