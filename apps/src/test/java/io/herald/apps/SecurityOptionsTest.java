@@ -94,7 +94,7 @@ class SecurityOptionsTest {
                 "nsq_tail",
                 "--topic=t",
                 "--nsqd-tcp-address=127.0.0.1:" + broker.getLocalPort())) {
-      broker.setSoTimeout((int) Await.limitMillis() * 3);
+      broker.setSoTimeout(Await.limitMillis() * 3);
       try (Socket client = broker.accept()) {
         var in = new DataInputStream(client.getInputStream());
         in.skipNBytes("  V2IDENTIFY\n".length());
