@@ -2,12 +2,18 @@ package io.herald.apps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.client.ClientSettings;
+import io.herald.client.Lookup;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import io.herald.tools.pipe.ServerOptions;
+import io.herald.tools.source.BrokerOptions;
+import java.io.DataOutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -23,6 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** How a node's lookup port reflects and affects its own broker. */
 class LookupPortTest {
@@ -66,6 +73,35 @@ class LookupPortTest {
     post(node.http(), "/pub?topic=t", "again");
     awaitListed("/lookup?topic=t", "\"channels\":[\"c\"]");
     awaitListed("/lookup?topic=t", "\"tcp_port\":" + node.tcp().port());
+  }
+
+  @Test
+  void aCommandWithAServerIgnoresRegisteredNsqds() throws Exception {
+    start("127.0.0.1");
+    post(node.http(), "/topic/create?topic=t", "");
+    awaitListed("/lookup?topic=t", "\"tcp_port\":" + node.tcp().port());
+    String identity =
+        "{\"broadcast_address\":\"nsqd\",\"tcp_port\":1,\"http_port\":2,\"version\":\"1.3.0\"}";
+    try (Socket nsqd = new Socket("127.0.0.1", node.lookupTcp().orElseThrow().port())) {
+      var out = new DataOutputStream(nsqd.getOutputStream());
+      out.writeBytes("  V1IDENTIFY\n");
+      out.writeInt(identity.length());
+      out.writeBytes(identity + "REGISTER t\n");
+      awaitListed("/lookup?topic=t", "\"nsqd\"");
+
+      String url = "http://" + node.http();
+      String own = "127.0.0.1:" + node.tcp().port();
+      assertThat(new Lookup(url, ClientSettings.DEFAULTS).brokersToPublish())
+          .containsOnlyKeys(own, "nsqd:1");
+      Lookup filtered = new Lookup(Lookup.withoutNsqds(url), ClientSettings.DEFAULTS);
+      assertThat(filtered.brokersToPublish()).containsOnlyKeys(own);
+      assertThat(filtered.brokersOf("t")).containsExactly(own);
+
+      BrokerOptions brokers =
+          BrokerOptions.of(CommandLine.populateCommand(new ServerOptions(Map.of()), "-s", url));
+      var unused = brokers.connect(ClientSettings.DEFAULTS, List.of());
+      assertThat(brokers.brokers()).containsExactly(own);
+    }
   }
 
   @Test

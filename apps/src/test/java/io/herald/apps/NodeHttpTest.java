@@ -91,11 +91,21 @@ class NodeHttpTest {
         assertThat(client.send(plain, BodyHandlers.ofString()).body()).contains("TLS_REQUIRED");
       }
       assertNsqClientsNeedTls(node);
+      assertThat(status("--server=http://" + node.https().orElseThrow())).contains("expects HTTPS");
+      assertThat(status("--server=https://" + node.http())).contains("usually on port 4152");
       assertThat(post(client, node.https().orElseThrow(), tombstone, "").body())
           .contains("MISSING_ARG_NODE");
     } finally {
       node.stop().run();
     }
+  }
+
+  private static String status(String server) {
+    var printed = new ByteArrayOutputStream();
+    var both = new PrintStream(printed, true, UTF_8);
+    assertThat(HeraldCommand.run(Main.NODE, both, both, new String[] {"status", server}))
+        .isNotZero();
+    return printed.toString(UTF_8);
   }
 
   @Test

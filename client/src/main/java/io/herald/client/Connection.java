@@ -101,6 +101,9 @@ final class Connection implements AutoCloseable {
     }
   }
 
+  static final String NO_SECRET =
+      "auth_secret is not set (for a command, use --token-file or HERALD_TOKEN_FILE)";
+
   private final ClientSettings settings;
   private final String address;
   private final Socket socket;
@@ -311,7 +314,7 @@ final class Connection implements AutoCloseable {
     if (granted.path("auth_required").asBoolean()) {
       String secret = settings.value(AUTH_SECRET).value();
       if (secret.isEmpty()) {
-        throw new IOException("the broker requires AUTH, but auth_secret is not set");
+        throw new IOException("the broker requires AUTH, but " + NO_SECRET);
       }
       ask(CommandEncoder.withBody(secret.getBytes(UTF_8), "AUTH"));
     }

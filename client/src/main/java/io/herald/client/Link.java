@@ -17,6 +17,9 @@ import org.slf4j.Logger;
  */
 abstract class Link {
   private static final Duration RECONNECT_DELAY_MIN = Duration.ofMillis(75);
+  private static final String USE_TLS =
+      "; set tls_v1 and tls_root_ca_file (for a command, use --server=https://HOST:4152 and"
+          + " --tls-root-ca-file)";
 
   private final String address;
   private final ClientSettings settings;
@@ -48,6 +51,9 @@ abstract class Link {
   /** Logs why the connection was lost, unless the reason is the same as last time. */
   final void logLoss(Logger log, String subject, IOException reason) {
     String text = String.valueOf(reason.getMessage());
+    if (text.endsWith("(TLS required)")) {
+      text += USE_TLS;
+    }
     if (text.equals(lastReason)) {
       log.debug("{}{}: {}", subject, address, text);
     } else {

@@ -4,6 +4,7 @@ import static io.herald.client.ClientSettings.AUTH_SECRET;
 import static io.herald.client.ClientSettings.LOOKUPD_POLL_TIMEOUT;
 import static io.herald.client.ClientSettings.TLS_INSECURE_SKIP_VERIFY;
 import static io.herald.client.ClientSettings.TLS_V1;
+import static io.herald.client.ClientSettings.USER_AGENT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -51,6 +52,9 @@ public final class Lookup {
       Pattern.compile(
           "Unexpected end of file.*|Error writing to server|Connection reset.*|Broken pipe.*");
 
+  private static final String WITHOUT_NSQDS = "nsqds=false";
+  private static final Pattern HTTPS_PORT = Pattern.compile("\"https_port\": ?([1-9][0-9]*)");
+
   private final URI address;
   private final ClientSettings settings;
 
@@ -84,6 +88,16 @@ public final class Lookup {
         address + " must be host:port, or a URL with http:// or https://");
   }
 
+  /**
+   * Returns an address at which a Herald node lists only the nodes of its cluster, and not the
+   * nsqds that are registered with it.
+   *
+   * @param url the node's URL, without a query
+   */
+  public static String withoutNsqds(String url) {
+    return url + "?" + WITHOUT_NSQDS;
+  }
+
   /** The names of all topics, excluding invalid names. */
   public Set<String> topics() throws IOException {
     Set<String> topics = new TreeSet<>();
@@ -108,7 +122,7 @@ public final class Lookup {
    */
   public Map<String, Set<String>> brokersToPublish() throws IOException {
     Map<String, Set<String>> brokers = new TreeMap<>();
-    for (JsonNode producer : ask("/nodes?access=w").path("producers")) {
+    for (JsonNode producer : producers("/nodes?access=w")) {
       Set<String> topics = new HashSet<>();
       for (int n = 0; n < producer.path("topics").size(); n++) {
         if (!producer.path("tombstones").path(n).asBoolean()) {
@@ -124,10 +138,15 @@ public final class Lookup {
     String query =
         "/lookup?topic=" + topic.replace("#", "%23"); // all other characters are URL-safe
     Set<String> brokers = new TreeSet<>();
-    for (JsonNode producer : ask(query).path("producers")) {
+    for (JsonNode producer : producers(query)) {
       address(producer, port).ifPresent(brokers::add);
     }
     return brokers;
+  }
+
+  private JsonNode producers(String query) throws IOException {
+    boolean isFiltered = WITHOUT_NSQDS.equals(address.getRawQuery());
+    return ask(isFiltered ? query + "&" + WITHOUT_NSQDS : query).path("producers");
   }
 
   /**
@@ -192,10 +211,23 @@ public final class Lookup {
       if (isNotFound && reason.contains("TOPIC_NOT_FOUND")) {
         return Optional.empty();
       }
-      String hint = isNotFound ? PORTS : "";
+      String hint = isNotFound ? PORTS : remedy(status, reason);
       throw new IOException("it returned " + status + " for " + query + reason + hint);
     }
     return Optional.of(http);
+  }
+
+  /** The fix for a missing token or missing TLS; empty for other errors. */
+  private String remedy(int status, String reason) {
+    if (reason.contains("TLS_REQUIRED")) {
+      Matcher port = HTTPS_PORT.matcher(reason);
+      String host = address.getRawAuthority().replaceAll("^.*@|:[0-9]+$", "");
+      return "; use https://%s:%s, and name its CA with tls-root-ca-file"
+          .formatted(host, port.find() ? port.group(1) : "4152");
+    }
+    return status == HttpURLConnection.HTTP_UNAUTHORIZED && settings.value(AUTH_SECRET).isEmpty()
+        ? "; " + Connection.NO_SECRET
+        : "";
   }
 
   private HttpURLConnection request(HttpURLConnection http, String method, Optional<byte[]> body)
@@ -207,6 +239,7 @@ public final class Lookup {
     http.setConnectTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
     http.setReadTimeout(settings.millis(LOOKUPD_POLL_TIMEOUT));
     http.setRequestProperty("Accept", "application/vnd.nsq; version=1.0");
+    http.setRequestProperty("User-Agent", Printable.of(settings.value(USER_AGENT)));
     String secret = withholdsSecret() ? "" : settings.value(AUTH_SECRET).value();
     if (secret.lines().count() == 1) { // the JDK would quote any other in an exception
       http.setRequestProperty("Authorization", "Bearer " + secret.strip());
@@ -254,7 +287,7 @@ public final class Lookup {
     } catch (UnknownHostException e) {
       throw new IOException("unknown host", e);
     } catch (IOException e) {
-      reason = TlsFiles.explained(e);
+      reason = TlsFiles.explainedForNode(e);
       if (!HUNG_UP.matcher(String.valueOf(reason.getMessage())).matches()) {
         throw reason;
       }
@@ -268,6 +301,6 @@ public final class Lookup {
 
   @Override
   public String toString() {
-    return address.toString();
+    return address.toString().replace(withoutNsqds(""), "");
   }
 }

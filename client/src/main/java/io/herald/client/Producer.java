@@ -566,6 +566,7 @@ public final class Producer implements AutoCloseable {
     private int failures;
     private String siteId; // null until it has been reached
     private boolean isRejecting; // its messages are reassigned when the connection has closed
+    private volatile boolean hasLoggedSwitch; // since it last confirmed a message
     private volatile Connection connection;
 
     /** {@code isFixed}: configured by the user rather than discovered through a lookup. */
@@ -667,6 +668,7 @@ public final class Producer implements AutoCloseable {
 
     @Override
     void lost(IOException reason) {
+      boolean isSwitching;
       lock.lock();
       try {
         connection = null;
@@ -674,6 +676,8 @@ public final class Producer implements AutoCloseable {
         resent.add(outbox.retryAll());
         failures++;
         checkSites();
+        isSwitching = isRejecting && !connected.isEmpty() && !hasLoggedSwitch;
+        hasLoggedSwitch |= isSwitching;
         if (failures > 1 || isRejecting) {
           reassignAll(); // the broker is unlikely to be usable soon
         }
@@ -685,6 +689,9 @@ public final class Producer implements AutoCloseable {
         lock.unlock();
       }
       logLoss(LOG, "", reason);
+      if (isSwitching) {
+        LOG.warn("{} rejected messages; publishing them to other brokers instead", address());
+      }
       notifyListener(LOG, () -> listener.disconnected(address(), reason));
       if (discovery != null) {
         discovery.recheck();
@@ -777,6 +784,7 @@ public final class Producer implements AutoCloseable {
             batch.queue.topic);
       }
       worked();
+      hasLoggedSwitch = false;
       confirmed.add(batch.messages.size());
       boolean hasDedupKey = !batch.messages.get(0).publication.dedupKey().isEmpty();
       end(new Completion(batch.messages, PublishResult.first(answer, hasDedupKey), null));

@@ -20,10 +20,13 @@ import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.PublicKey;
 import java.security.cert.CertPathBuilderException;
+import java.security.cert.CertPathValidatorException;
+import java.security.cert.CertPathValidatorException.BasicReason;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
 import java.security.cert.CertificateFactory;
+import java.security.cert.PKIXReason;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
@@ -50,6 +53,7 @@ import javax.net.ssl.X509ExtendedTrustManager;
 /** Sets up TLS from the settings, with certificates from PEM files. */
 public final class TlsFiles {
   private static final char[] NO_PASSWORD = {};
+  private static final String NO_TLS = "it does not speak TLS";
   private static final Pattern REJECTED =
       Pattern.compile("Received fatal alert: (.*certificate.*|unknown_ca|access_denied)");
   private static final Pattern KEY =
@@ -123,7 +127,7 @@ public final class TlsFiles {
       if (each instanceof CertificateExpiredException) {
         return new IOException("its certificate has expired: " + each.getMessage(), failure);
       }
-      if (each instanceof CertPathBuilderException) {
+      if (isUnknownCa(each)) {
         return new IOException(
             "its certificate is signed by an unknown CA; add that CA with tls-root-ca-file",
             failure);
@@ -144,8 +148,24 @@ public final class TlsFiles {
           failure);
     }
     return problem.toLowerCase(Locale.ROOT).contains("unrecognized ssl message")
-        ? new IOException("it does not speak TLS", failure)
+        ? new IOException(NO_TLS, failure)
         : failure;
+  }
+
+  /** Like {@link #explained}, for an HTTPS request to a node. */
+  public static IOException explainedForNode(IOException failure) {
+    IOException explained = explained(failure);
+    return NO_TLS.equals(explained.getMessage())
+        ? new IOException(NO_TLS + "; HTTPS is usually on port 4152", failure)
+        : explained;
+  }
+
+  /** If a trusted CA has the issuer's name but another key, it is the validator that fails. */
+  private static boolean isUnknownCa(Throwable failure) {
+    return failure instanceof CertPathBuilderException
+        || (failure instanceof CertPathValidatorException invalid
+            && (invalid.getReason() == PKIXReason.NO_TRUST_ANCHOR
+                || invalid.getReason() == BasicReason.INVALID_SIGNATURE));
   }
 
   /**

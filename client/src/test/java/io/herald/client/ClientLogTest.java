@@ -87,6 +87,14 @@ class ClientLogTest {
     }
   }
 
+  @Test
+  void aSwitchToAnotherBrokerIsLoggedWithTheRemedy() throws Exception {
+    String error = "E_INVALID cannot PUB in current state (TLS required)";
+    assertThat(logged(Producer.class, () -> new RejectedPublishTest().publishesAfter(error)))
+        .anyMatch(line -> line.contains(error) && line.contains("--server=https://HOST:4152"))
+        .anyMatch(line -> line.endsWith("publishing them to other brokers instead"));
+  }
+
   /** Reads one command and responds to it. */
   private static void answer(Socket client, String end, String text) throws IOException {
     StringBuilder command = new StringBuilder();

@@ -105,6 +105,33 @@ class LookupTest {
   }
 
   @Test
+  void aLookupNamesItsClientAndExplainsMissingTls() throws Exception {
+    List<String> agents = new CopyOnWriteArrayList<>();
+    byte[] answer = "{\"message\": \"TLS_REQUIRED\", \"https_port\": 4252}".getBytes(UTF_8);
+    HttpServer plain =
+        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    plain.createContext(
+        "/",
+        exchange -> {
+          agents.add(exchange.getRequestHeaders().getFirst("User-Agent"));
+          exchange.sendResponseHeaders(403, answer.length);
+          exchange.getResponseBody().write(answer);
+          exchange.close();
+        });
+    plain.start();
+    try {
+      String address = "127.0.0.1:" + plain.getAddress().getPort();
+      assertThatIOException()
+          .isThrownBy(
+              new Lookup(address, ClientSettings.DEFAULTS.with("user_agent", "shop"))::topics)
+          .withMessageContaining("use https://127.0.0.1:4252");
+      assertThat(agents).containsExactly("shop");
+    } finally {
+      plain.stop(0);
+    }
+  }
+
+  @Test
   void aReaderWithTlsUsesOnlyHttps() {
     String address = "127.0.0.1:" + server.getAddress().getPort();
     assertThatIOException()

@@ -30,12 +30,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a producer with two brokers, one of which rejects a message. */
 class RejectedPublishTest {
-  private record Publish(int broker, String command) {}
+  record Publish(int broker, String command) {}
 
   private final List<Publish> publishes = new CopyOnWriteArrayList<>();
 
   /** Returns where a message is sent after the first broker responds with this error. */
-  private List<Publish> publishesAfter(String error) throws Exception {
+  List<Publish> publishesAfter(String error) throws Exception {
     return publishesAfter(command -> error);
   }
 

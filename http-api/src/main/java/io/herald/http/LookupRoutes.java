@@ -122,6 +122,7 @@ public final class LookupRoutes extends RouteTable {
     if (exchange.query().flag("metainfo", false)) {
       return findPartitions(exchange, topic);
     }
+    Predicate<ProducerInfo> isWanted = wantedProducers(exchange);
     CompletionStage<Optional<TopicResponse>> found =
         isToPublish(exchange)
             ? lookup.whereToPublish(topic)
@@ -129,8 +130,15 @@ public final class LookupRoutes extends RouteTable {
     return found.thenApply(
         answer -> {
           requireStartedUnlessListed(answer);
-          return answer.orElseThrow(LookupRoutes::noTopic);
+          TopicResponse all = answer.orElseThrow(LookupRoutes::noTopic);
+          return new TopicResponse(
+              all.channels(), all.producers().stream().filter(isWanted).toList());
         });
+  }
+
+  /** With {@code nsqds=false}, a client wants only the nodes of this cluster. */
+  private Predicate<ProducerInfo> wantedProducers(Exchange exchange) {
+    return exchange.query().flag("nsqds", true) ? any -> true : lookup.isNode();
   }
 
   /** After a restart of all nodes, a topic that is not listed yet must not look deleted. */
@@ -201,7 +209,13 @@ public final class LookupRoutes extends RouteTable {
     List<NodeResponse> nodes = isToPublish(exchange) ? lookup.nodesToPublish() : lookup.nodes();
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     Predicate<String> isShown = topic -> caller.may(Role.MONITOR) && caller.mayUse(topic);
-    return Map.of("producers", nodes.stream().map(node -> Node.of(node, isShown)).toList());
+    Predicate<ProducerInfo> isWanted = wantedProducers(exchange);
+    return Map.of(
+        "producers",
+        nodes.stream()
+            .filter(node -> isWanted.test(node.producer()))
+            .map(node -> Node.of(node, isShown))
+            .toList());
   }
 
   /** Builds the debug response one row at a time, because each row repeats its producer. */

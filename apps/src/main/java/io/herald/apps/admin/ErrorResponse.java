@@ -1,5 +1,7 @@
 package io.herald.apps.admin;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.http.response.HeraldJson;
@@ -14,6 +16,8 @@ import java.util.List;
  * gives no useful explanation.
  */
 final class ErrorResponse {
+  private static final String PLAIN_TO_HTTPS = "Client sent an HTTP request to an HTTPS server";
+
   private ErrorResponse() {}
 
   static NodeException of(HostPort node, RequestTarget target, int status, byte[] body) {
@@ -35,6 +39,8 @@ final class ErrorResponse {
     } else if (code.equals("INVALID_TOKEN")) {
       problem =
           node + ": " + sentence + "; check --token-file, or HERALD_TOKEN and HERALD_TOKEN_FILE";
+    } else if (status == 400 && new String(body, UTF_8).startsWith(PLAIN_TO_HTTPS)) {
+      problem = node + " expects HTTPS; use --server=https://" + node;
     } else if (sentence.isEmpty() || code.matches("NOT_FOUND|METHOD_NOT_ALLOWED")) {
       problem =
           "%s returned %d for %s%s"

@@ -36,6 +36,9 @@ class HttpOptions {
       try {
         List<Server> nodes = server.servers();
         boolean isTls = nodes.stream().anyMatch(Server::isTls);
+        if (!isTls && !server.token().isEmpty()) {
+          server.requireNoTlsVariable();
+        }
         client =
             new NodeClient(
                 nodes, isTls ? Optional.of(reloadedContext()) : Optional.empty(), server.token());

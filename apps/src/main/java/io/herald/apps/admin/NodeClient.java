@@ -320,7 +320,7 @@ final class NodeClient {
       return node() + " closed the connection without a response (" + failure.getMessage() + ")";
     }
     return failure instanceof SSLException secure
-        ? node() + ": TLS failed: " + TlsFiles.explained(secure).getMessage()
+        ? node() + ": TLS failed: " + TlsFiles.explainedForNode(secure).getMessage()
         : notHerald() + " (" + failure + ")";
   }
 }

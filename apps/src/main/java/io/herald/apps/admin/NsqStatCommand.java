@@ -142,6 +142,9 @@ public final class NsqStatCommand extends Tool {
         .anyMatch(each -> each.startsWith(HTTPS))) {
       settings = settings.with(TLS_V1, true);
     }
+    if (!settings.value(TLS_V1) && !settings.value(AUTH_SECRET).isEmpty()) {
+      environment.requireNoTlsVariable();
+    }
     StopSignals signals = StopSignals.install();
     signals.started();
     StatsReading before = StatsReading.NONE;

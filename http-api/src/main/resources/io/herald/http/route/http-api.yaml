@@ -789,7 +789,7 @@ lookup:
     summary: Find the nodes of a topic
     query:
       <<: *topic
-      <<: &access {'access?': 'enum(r,w)=r `r` lists the nodes to consume from, and `w` those to publish to.'}
+      <<: &access {'access?': 'enum(r,w)=r `r` lists the nodes to consume from, and `w` those to publish to.', 'nsqds?': 'boolean=true Include the nsqds that are registered with the cluster; always true with `metainfo=true`.'}
       standby?: boolean=false With a shared store, list at least two nodes, so that a consumer stays connected during a failover.
       metainfo?: boolean=false Add `partitions` and `meta` for Youzan's clients.
       partition?: 0..32767 With `metainfo=true`, list only this partition.

@@ -41,6 +41,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -470,6 +471,11 @@ public final class LookupRegistry implements Directory, ReplicatedRegistry {
   /** {@code GET /nodes?access=w}: the nodes that currently accept publishes. */
   public List<NodeResponse> nodesToPublish() {
     return view().nodesToPublish(NodeClock.instant());
+  }
+
+  /** Tests whether a listed producer is a node of this cluster, rather than a registered nsqd. */
+  public Predicate<ProducerInfo> isNode() {
+    return view().isNode();
   }
 
   @Override

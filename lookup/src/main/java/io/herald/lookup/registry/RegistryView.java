@@ -176,6 +176,16 @@ public final class RegistryView {
         .findFirst();
   }
 
+  /** Tests whether a listed producer is a node of this cluster, rather than a registered nsqd. */
+  Predicate<ProducerInfo> isNode() {
+    Set<String> addresses =
+        presentProducers().stream()
+            .filter(ProducerId::isBroker)
+            .map(id -> producer(id).clientAddress())
+            .collect(Collectors.toSet());
+    return listed -> addresses.contains(listed.clientAddress());
+  }
+
   private boolean isServingBroker(ProducerId id) {
     return id.isBroker() && nodes.serving().contains(id.owner());
   }

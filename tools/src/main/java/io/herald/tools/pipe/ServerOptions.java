@@ -7,6 +7,7 @@ import io.herald.client.Secret;
 import io.herald.protocol.name.ServerAddress;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -152,7 +153,7 @@ public final class ServerOptions {
     Optional<String> flag = flag(it -> it.server == null ? it.formerServer : it.server);
     String text = flag.or(() -> variable("HERALD_SERVER")).orElse("127.0.0.1");
     String source = (flag.isPresent() ? "--server=" : "HERALD_SERVER=") + text;
-    boolean isTls = hasTlsOption();
+    boolean isTls = hasTlsOption() || text.toLowerCase(Locale.ROOT).contains("https://");
     return Stream.of(text.split(",", -1)).map(each -> parse(each.strip(), isTls, source)).toList();
   }
 
@@ -179,16 +180,17 @@ public final class ServerOptions {
         "the token and TLS options are for connections to a node, but " + reason);
   }
 
-  private static Server parse(String text, boolean hasTlsOption, String source) {
+  private static Server parse(String text, boolean needsTls, String source) {
     String problem = source + ": must be an http:// or https:// URL without a path, or HOST[:PORT]";
     Matcher parts = ADDRESS.matcher(text);
     require(parts.matches() && (!parts.group(2).isEmpty() || parts.group(3) != null), problem);
     String scheme = parts.group(1);
-    boolean isTls = scheme == null ? hasTlsOption : scheme.equalsIgnoreCase("https");
+    boolean isTls = scheme == null ? needsTls : scheme.equalsIgnoreCase("https");
     require(
-        isTls || !hasTlsOption,
+        isTls || !needsTls,
         source
-            + ": http:// cannot be combined with --tls, a CA file or a client certificate; use https://");
+            + ": http:// cannot be combined with --tls, a CA file, a client certificate or an"
+            + " https:// server; use https://");
     int standard = scheme == null ? (isTls ? 4152 : 4151) : (isTls ? 443 : 80);
     int port = parts.group(3) == null ? standard : Integer.parseInt(parts.group(3));
     require(port > 0 && port <= ServerAddress.PORT_MAX, problem);
@@ -211,6 +213,21 @@ public final class ServerOptions {
               .orElse(Secret.NONE);
     }
     return token;
+  }
+
+  /**
+   * Call this before a token is sent without TLS. It fails if a variable suggests that the user
+   * expects TLS. These variables cannot turn it on, because they may be meant for a node.
+   */
+  public void requireNoTlsVariable() {
+    for (String name : List.of("HERALD_TLS", "HERALD_TLS_ROOT_CA_FILE", "HERALD_TLS_REQUIRED")) {
+      require(
+          variable(name).filter(value -> !value.matches("(?i)false|0")).isEmpty(),
+          name
+              + " does not apply to this command, which would send the token without TLS; set"
+              + " HERALD_CLIENT_CA_FILE, use --tls, or unset "
+              + name);
+    }
   }
 
   private Optional<Secret> tokenInEnvironment() {

@@ -94,6 +94,11 @@ public final class BrokerOptions {
       secured = secured.with(TLS_V1, true);
     }
     ClientSettings settings = with(secured, options);
+    if (!secured.value(TLS_V1)
+        && !settings.value(TLS_V1)
+        && !settings.value(ClientSettings.AUTH_SECRET).isEmpty()) {
+      security().requireNoTlsVariable();
+    }
     if (secured.value(TLS_V1) && settings.value(TLS_V1)) { // tls_v1 alone does not, as in go-nsq
       lookups.replaceAll(address -> address.contains("://") ? address : "https://" + address);
     }
@@ -110,7 +115,7 @@ public final class BrokerOptions {
   public ClientSettings connect(ClientSettings defaults, List<String> options) {
     boolean isOne = usesServer() && server.servers().size() == 1;
     ClientSettings settings = connectToLookups(defaults, options);
-    List<String> nodes = isOne ? nodes(lookups.get(0), settings) : List.of();
+    List<String> nodes = isOne ? nodes(brokerLookups()[0], settings) : List.of();
     if (nodes.size() == 1) {
       String host = server.servers().get(0).address().host();
       lookups.clear();
@@ -128,11 +133,18 @@ public final class BrokerOptions {
     }
   }
 
+  /** A server stands for its cluster, so a registered nsqd gets neither messages nor the token. */
+  private String[] brokerLookups() {
+    return lookups.stream()
+        .map(address -> isConnected ? Lookup.withoutNsqds(address) : address)
+        .toArray(String[]::new);
+  }
+
   /** A producer for these brokers. */
   public Producer.Builder producer(ClientSettings settings) {
     return Producer.builder()
         .brokers(brokers.toArray(String[]::new))
-        .lookup(lookups.toArray(String[]::new))
+        .lookup(brokerLookups())
         .settings(settings);
   }
 
@@ -140,7 +152,7 @@ public final class BrokerOptions {
   public Consumer.Builder consumer(String topic, String channel, ClientSettings settings) {
     return Consumer.of(topic, channel)
         .brokers(brokers.toArray(String[]::new))
-        .lookup(lookups.toArray(String[]::new))
+        .lookup(brokerLookups())
         .settings(settings);
   }
 

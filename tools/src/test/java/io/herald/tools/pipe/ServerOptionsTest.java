@@ -44,6 +44,15 @@ class ServerOptionsTest {
   }
 
   @Test
+  void oneHttpsServerMeansHttpsForAll() {
+    assertThat(urls(parse(Map.of(), "-s", "a:1,HTTPS://b:2,c")))
+        .containsExactly("https://a:1", "https://b:2", "https://c:4152");
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> parse(Map.of(), "-s", "https://a,http://b").servers())
+        .withMessageContaining("http:// cannot be combined");
+  }
+
+  @Test
   void nsqConnectionsUseTheTlsOptionsAndTheToken() {
     ClientSettings client =
         parse(Map.of(), "--tls-root-ca-file=ca", "--tls-cert=cert", "--tls-key=key", "--token=x")

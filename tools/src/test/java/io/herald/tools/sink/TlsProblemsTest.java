@@ -36,6 +36,8 @@ class TlsProblemsTest {
     assertThat(problem(good, authority, "localhost")).isEmpty();
     assertThat(problem(good, TestCertificates.create("another"), "localhost"))
         .startsWith("its certificate is signed by an unknown CA");
+    assertThat(problem(good, TestCertificates.create("ours"), "localhost"))
+        .startsWith("its certificate is signed by an unknown CA");
     assertThat(problem(good, authority, "logs.example.org"))
         .startsWith("its certificate is for another host: ")
         .contains("logs.example.org");

@@ -2,6 +2,7 @@ package io.herald.tools.source;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.sun.net.httpserver.HttpServer;
 import io.herald.client.ClientSettings;
@@ -53,6 +54,30 @@ class BrokerOptionsTest {
     assertThat(settings.value(ClientSettings.AUTH_SECRET).value()).isEqualTo("x");
     assertThat(settings.value(ClientSettings.TLS_V1)).isEqualTo(isTls);
     assertThat(String.join(" ", brokers.lookups())).isEqualTo(lookup);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "HERALD_TLS, true, --token=x, true",
+    "HERALD_TLS_ROOT_CA_FILE, ca.pem, --token=x, true",
+    "HERALD_TLS_REQUIRED, tcp-https, --token=x, true",
+    "HERALD_TLS_REQUIRED, false, --token=x, false",
+    "HERALD_TLS, true, --token=x --tls, false",
+    "HERALD_TLS, true, --server=node, false"
+  })
+  void aTlsVariableKeepsTheTokenOffPlainConnections(
+      String name, String value, String flags, boolean isRejected) {
+    ServerOptions server = new ServerOptions(Map.of(name, value));
+    server.inherit(CommandLine.populateCommand(new ServerOptions(), flags.split(" ", -1)));
+    BrokerOptions brokers =
+        CommandLine.populateCommand(BrokerOptions.of(server), "--nsqd-tcp-address=a:1");
+
+    Throwable failure = catchThrowable(() -> brokers.connect(ClientSettings.DEFAULTS, List.of()));
+    if (isRejected) {
+      assertThat(failure).hasMessageContainingAll(name, "HERALD_CLIENT_CA_FILE", "--tls");
+    } else {
+      assertThat(failure).isNull();
+    }
   }
 
   private static BrokerOptions connected(String server) {
