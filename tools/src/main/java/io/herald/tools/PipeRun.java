@@ -281,7 +281,7 @@ final class PipeRun implements AutoCloseable {
       count("dropped", "Messages dropped by a step.", Pipe.Stats::dropped);
       count(
           "skipped",
-          "Messages not copied to a site that they had already passed through.",
+          "Messages left out of an HTTP sample, or not copied to a site that they had passed through.",
           Pipe.Stats::skipped);
       count(
           "retries",

@@ -257,8 +257,9 @@ public final class Tools {
     protected int run() throws InterruptedException {
       require(!brokers.isEmpty() || !lookups.isEmpty(), "--destination-nsqd-tcp-address required");
       List<Step> steps = rules.isEmpty() ? List.of() : List.of(rules);
+      String fixed = topic == null || topic.isEmpty() ? null : topic;
       TopicOutput output =
-          new TopicOutput("nsq_to_nsq", BrokerOptions.of(brokers, lookups), topic, options);
+          new TopicOutput("nsq_to_nsq", BrokerOptions.of(brokers, lookups), fixed, options);
       return PipeRun.run(console().err(), input, steps, output);
     }
   }

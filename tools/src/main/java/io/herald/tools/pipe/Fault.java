@@ -15,6 +15,13 @@ public enum Fault {
   MESSAGE,
 
   /**
+   * The message, unless the destination refuses every message in this way, as with HTTP status 400.
+   * The pipe keeps the message, which uses none of its attempts, and others overtake it. It is
+   * rejected if it fails again after the destination has accepted a later one.
+   */
+  SUSPECT,
+
+  /**
    * Either the message or the destination. The message is retried later, and others overtake it. A
    * message from a topic is requeued, which counts toward the channel's {@code max-attempts}.
    */
@@ -35,6 +42,9 @@ public enum Fault {
   static Fault of(Throwable failure) {
     if (failure instanceof Output.ServerErrorException) {
       return EITHER;
+    }
+    if (failure instanceof Output.BadRequestException) {
+      return SUSPECT;
     }
     Throwable cause = failure;
     for (int i = 0; i < CAUSES_MAX && cause != null; i++, cause = cause.getCause()) {

@@ -57,6 +57,18 @@ public interface Output {
     }
   }
 
+  /**
+   * The destination has refused a whole write, either because of one item or because it refuses
+   * every request. The pipe writes smaller batches; a single item is a {@link Fault#SUSPECT}.
+   */
+  final class BadRequestException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    public BadRequestException(String message) {
+      super(message);
+    }
+  }
+
   /** The destination cannot accept a write now, and may have said for how long. */
   final class RetryLaterException extends IOException {
     private static final long serialVersionUID = 1L;
@@ -116,6 +128,14 @@ public interface Output {
    */
   default long lostCount() {
     return 0;
+  }
+
+  /**
+   * The part of the destination that stores an item, such as an index. That one part accepts items
+   * says nothing about a {@link Fault#SUSPECT} in another.
+   */
+  default String target(Item item) {
+    return "";
   }
 
   /** Maximum items per write. */

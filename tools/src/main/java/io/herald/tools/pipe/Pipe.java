@@ -12,6 +12,7 @@ import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -19,6 +20,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -54,6 +56,9 @@ public final class Pipe implements AutoCloseable {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   private static final Backoff REDELIVERY = new Backoff(BACKOFF.min(), Duration.ofMinutes(15));
 
+  /** How long suspects are retried after the last item of a finite input has been written. */
+  private static final Duration LAST_RETRIES = Duration.ofSeconds(10);
+
   /** Inputs limit the bytes they read, but decompression can expand them. */
   private static final long BATCH_BYTES = 8 << 20;
 
@@ -76,6 +81,14 @@ public final class Pipe implements AutoCloseable {
   /** The retries of items that were set aside. One that has failed stays, and fails the pipe. */
   private final Set<CompletableFuture<Done>> setAside = ConcurrentHashMap.newKeySet();
 
+  private final Suspects suspects;
+
+  /**
+   * Suspects are retried in sequence, in as many queues as the output has concurrent writes,
+   * because an outage makes every item a suspect. Holds the end of each queue; guarded by itself.
+   */
+  private final Queue<CompletionStage<Done>> suspectQueues = new ArrayDeque<>();
+
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LongAdder received = new LongAdder();
   private final LongAdder stored = new LongAdder();
@@ -91,6 +104,7 @@ public final class Pipe implements AutoCloseable {
   private final AtomicBoolean isUnreachable =
       new AtomicBoolean(); // the output's state, as last logged
   private volatile long failingSince; // System.nanoTime(); 0 = the output accepts items
+  private volatile long drainedAt; // System.nanoTime(); 0 = the input may offer more items
   private volatile boolean isStopping; // no new items are accepted
   private volatile boolean isClosing; // pending items are no longer awaited
 
@@ -103,7 +117,8 @@ public final class Pipe implements AutoCloseable {
    * @param received items received from the input
    * @param stored items stored by the output
    * @param dropped items dropped by steps
-   * @param skipped items that were not returned to a site that they had passed through
+   * @param skipped items that were not sampled, or not returned to a site that they had passed
+   *     through
    * @param failedAttempts failed attempts, which are retried
    * @param rejected items rejected permanently
    * @param lost see {@link Output#lostCount}
@@ -143,6 +158,7 @@ public final class Pipe implements AutoCloseable {
     this.input = input;
     this.steps = List.copyOf(steps);
     this.output = output;
+    this.suspects = new Suspects(output::target);
   }
 
   /**
@@ -187,6 +203,7 @@ public final class Pipe implements AutoCloseable {
         .batchWeighted(output.batchMax(), this::weight, ArrayList<Item>::new, Pipe::joined)
         .mapAsyncUnordered(output.parallelism(), this::writeInKeyOrder)
         .runWith(Sink.ignore(), system)
+        .thenRun(() -> drainedAt = System.nanoTime())
         .thenCompose(done -> afterRetries())
         .whenComplete(this::end);
   }
@@ -357,18 +374,21 @@ public final class Pipe implements AutoCloseable {
   }
 
   private CompletionStage<Done> write(List<Item> items, int retries) {
-    List<Item> failed = new ArrayList<>();
+    List<Output.Failure> failed = new ArrayList<>();
     return write(items, retries, failed).thenCompose(done -> setAside(items, failed, retries));
   }
 
-  /** Adds to {@code failed} the items that cause a server error alone. */
-  private CompletionStage<Done> write(List<Item> items, int retries, List<Item> failed) {
+  /** Adds to {@code failed} the items that may have caused their failure. */
+  private CompletionStage<Done> write(List<Item> items, int retries, List<Output.Failure> failed) {
     stallDetector.requestSent(System.nanoTime());
+    long number = suspects.writeStarted(items);
     return written(items)
         .handle(
             (failures, failure) -> {
               stallDetector.responseReceived(System.nanoTime());
-              return settled(items, failures, failure, retries, failed);
+              return failure == null
+                  ? settled(items, failures, number, retries, failed)
+                  : failedAsAWhole(items, failure, retries, failed);
             })
         .thenCompose(next -> next);
   }
@@ -383,21 +403,14 @@ public final class Pipe implements AutoCloseable {
 
   /** Bisects a failed batch to find the items that cause the failure. */
   private CompletionStage<Done> isolate(
-      List<Item> items, Throwable failure, int retries, List<Item> failed) {
+      List<Item> items, Throwable failure, int retries, List<Output.Failure> failed) {
     if (items.size() == 1) {
-      String reason = described(failure);
-      if (Fault.of(failure) == Fault.EITHER) {
-        failedAttempts.increment();
-        warn(reason + "; retrying the message later");
-        failed.addAll(items);
-        return CompletableFuture.completedStage(Done.getInstance());
-      }
-      return settled(
-          items,
-          List.of(new Output.Failure(items.get(0), reason, Fault.MESSAGE)),
-          null,
-          retries,
-          failed);
+      Output.Failure only = new Output.Failure(items.get(0), described(failure), Fault.of(failure));
+      settleUnstored(List.of(only), failed);
+      return CompletableFuture.completedStage(Done.getInstance());
+    }
+    if (Fault.of(failure) == Fault.SUSPECT) {
+      items.forEach(suspects::failed);
     }
     int middle = items.size() / 2;
     return write(items.subList(0, middle), 0, failed)
@@ -410,6 +423,7 @@ public final class Pipe implements AutoCloseable {
     }
     return failure instanceof Output.RejectedException
             || failure instanceof Output.ServerErrorException
+            || failure instanceof Output.BadRequestException
         ? failure.getMessage()
         : Fault.reason(output, failure);
   }
@@ -418,17 +432,76 @@ public final class Pipe implements AutoCloseable {
    * Retries the failed items of a batch later, without delaying the others. Only new items can
    * begin an outage; otherwise, the retries of a few bad ones would pause the pipe again and again.
    */
-  private CompletionStage<Done> setAside(List<Item> batch, List<Item> failed, int retries) {
-    List<Item> toRetry = failed.stream().filter(item -> !giveBack(item)).toList();
+  private CompletionStage<Done> setAside(
+      List<Item> batch, List<Output.Failure> failed, int retries) {
+    List<Item> either =
+        failed.stream()
+            .filter(each -> each.fault() == Fault.EITHER)
+            .map(Output.Failure::item)
+            .toList();
+    List<Item> toRetry = either.stream().filter(item -> !giveBack(item)).toList();
     if (!toRetry.isEmpty()) {
-      setAside.removeIf(Pipe::hasSucceeded);
-      setAside.add(again(toRetry, retries, Duration.ZERO).toCompletableFuture());
+      track(again(toRetry, retries, Duration.ZERO));
+    }
+    if (either.size() < failed.size()) {
+      enqueue(failed.stream().filter(each -> each.fault() == Fault.SUSPECT).toList(), retries);
     }
     boolean isOutage =
         retries == 0
-            && failed.size() == batch.size()
-            && (failingSince != 0 || failed.stream().anyMatch(item -> item.attempts() <= 1));
+            && either.size() == batch.size()
+            && (failingSince != 0 || either.stream().anyMatch(item -> item.attempts() <= 1));
     return isOutage ? rest() : CompletableFuture.completedStage(Done.getInstance());
+  }
+
+  private void track(CompletionStage<Done> retry) {
+    CompletableFuture<Done> tracked = retry.toCompletableFuture();
+    setAside.add(tracked);
+    retry.thenRun(() -> setAside.remove(tracked));
+  }
+
+  private void enqueue(List<Output.Failure> failed, int retries) {
+    synchronized (suspectQueues) {
+      CompletionStage<Done> previous =
+          suspectQueues.size() < output.parallelism()
+              ? CompletableFuture.completedStage(Done.getInstance())
+              : suspectQueues.remove();
+      CompletionStage<Done> retry =
+          previous.thenComposeAsync(done -> retrySuspects(failed, retries), system.dispatcher());
+      suspectQueues.add(retry);
+      track(retry);
+    }
+  }
+
+  /** Retries as soon as another item is accepted, before a new outage can begin. */
+  private CompletionStage<Done> retrySuspects(List<Output.Failure> failed, int retries) {
+    List<Item> items = failed.stream().map(Output.Failure::item).toList();
+    BooleanSupplier isOvertaken = () -> items.stream().anyMatch(suspects::isOvertaken);
+    return pause(
+            System.nanoTime() + BACKOFF.delay(retries).toNanos(),
+            () -> isOutOfTime() || isOvertaken.getAsBoolean())
+        .thenCompose(
+            done -> {
+              if (!isClosing && (!isOutOfTime() || isOvertaken.getAsBoolean())) {
+                return write(items, retries + 1);
+              }
+              failed.forEach(this::abandon);
+              return CompletableFuture.completedStage(done);
+            });
+  }
+
+  private boolean isOutOfTime() {
+    return isStopping || (drainedAt != 0 && System.nanoTime() - drainedAt > LAST_RETRIES.toNanos());
+  }
+
+  private void abandon(Output.Failure failure) {
+    suspects.forget(failure.item());
+    if (!giveBack(failure.item())) {
+      feed.fail(
+          new IOException(
+              "%s did not accept all messages, and the cause may be either the messages or the destination: %s"
+                  .formatted(output, failure.reason())));
+      failure.item().receipt().abandoned(failure.reason());
+    }
   }
 
   /** Returns whether the input will offer the item again. */
@@ -453,63 +526,82 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
+  private CompletionStage<Done> failedAsAWhole(
+      List<Item> items, Throwable failure, int retries, List<Output.Failure> failed) {
+    Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
+    if (reason instanceof Output.GoneException) {
+      return CompletableFuture.failedStage(reason);
+    }
+    Fault fault = Fault.of(reason);
+    if (fault == Fault.MESSAGE || (fault != Fault.DESTINATION && !isStopping)) {
+      return isolate(items, reason, retries, failed);
+    }
+    if (fault == Fault.SUSPECT) { // a stopping pipe has no time to isolate the item
+      items.forEach(item -> failed.add(new Output.Failure(item, described(reason), fault)));
+      items.forEach(suspects::forget);
+      return CompletableFuture.completedStage(Done.getInstance());
+    }
+    items.forEach(suspects::forget);
+    failedAttempts.add(items.size());
+    if (warn(described(reason) + "; retrying")) {
+      isUnreachable.set(true);
+    }
+    return again(
+        items,
+        retries,
+        reason instanceof Output.RetryLaterException later ? later.delay() : Duration.ZERO);
+  }
+
   private CompletionStage<Done> settled(
       List<Item> items,
       List<Output.Failure> failures,
-      Throwable failure,
+      long writeNumber,
       int retries,
-      List<Item> failed) {
-    if (failure != null) {
-      Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
-      if (reason instanceof Output.GoneException) {
-        return CompletableFuture.failedStage(reason);
-      }
-      Fault fault = Fault.of(reason);
-      if (fault == Fault.MESSAGE || (fault == Fault.EITHER && !isStopping)) {
-        return isolate(items, reason, retries, failed);
-      }
-      failedAttempts.add(items.size());
-      if (warn(described(reason) + "; retrying")) {
-        isUnreachable.set(true);
-      }
-      return again(
-          items,
-          retries,
-          reason instanceof Output.RetryLaterException later ? later.delay() : Duration.ZERO);
-    }
-    List<Item> toRetry = settleUnstored(failures);
-    confirm(items, failures);
-    if (!toRetry.isEmpty()) {
-      return again(toRetry, retries, Duration.ZERO);
-    }
-    boolean isTaking =
-        failures.size() < items.size()
-            || failures.stream().anyMatch(each -> each.fault() != Fault.EITHER);
-    return isTaking ? CompletableFuture.completedStage(Done.getInstance()) : rest();
+      List<Output.Failure> failed) {
+    List<Item> toRetry = settleUnstored(failures, failed);
+    confirm(items, failures, writeNumber);
+    return toRetry.isEmpty()
+        ? CompletableFuture.completedStage(Done.getInstance())
+        : again(toRetry, retries, Duration.ZERO);
   }
 
-  /** Returns the items that the pipe itself must retry. */
-  private List<Item> settleUnstored(List<Output.Failure> failures) {
+  /** Returns the items to retry in place, and adds those to set aside to {@code failed}. */
+  private List<Item> settleUnstored(List<Output.Failure> failures, List<Output.Failure> failed) {
     List<Item> toRetry = new ArrayList<>();
     for (Output.Failure unstored : failures) {
-      if (unstored.fault() == Fault.NONE) {
+      Item item = unstored.item();
+      Fault fault =
+          unstored.fault() == Fault.SUSPECT && suspects.failed(item)
+              ? Fault.MESSAGE
+              : unstored.fault();
+      if (fault != Fault.SUSPECT) {
+        suspects.forget(item);
+      }
+      if (fault == Fault.NONE) {
         skipped.increment();
-        unstored.item().receipt().stored();
-      } else if (unstored.fault() == Fault.MESSAGE) {
-        giveUp(unstored.item(), unstored.reason());
+        item.receipt().stored();
+      } else if (fault == Fault.MESSAGE) {
+        giveUp(item, unstored.reason());
       } else {
         failedAttempts.increment();
-        boolean isKept = unstored.fault() == Fault.DESTINATION && !isStopping;
-        if (isKept || !giveBack(unstored.item())) {
-          toRetry.add(unstored.item());
+        if (fault != Fault.DESTINATION) {
+          failed.add(unstored);
+        } else if (!isStopping || !giveBack(item)) {
+          toRetry.add(item);
         }
       }
     }
     failures.stream()
         .filter(unstored -> unstored.fault() != Fault.NONE)
         .findFirst()
-        .ifPresent(first -> warn("did not store some messages: " + first.reason()));
+        .ifPresent(first -> warn("did not store some messages: " + first.reason() + advice(first)));
     return toRetry;
+  }
+
+  private static String advice(Output.Failure failure) {
+    return failure.fault() == Fault.SUSPECT
+        ? "; if all fail, check the credentials and the URL, which may need https://"
+        : "";
   }
 
   /**
@@ -571,13 +663,14 @@ public final class Pipe implements AutoCloseable {
         Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)), system, () -> pause(end, isOver));
   }
 
-  private void confirm(List<Item> items, List<Output.Failure> failures) {
+  private void confirm(List<Item> items, List<Output.Failure> failures, long writeNumber) {
     List<Item> safe = items;
     if (!failures.isEmpty()) {
       Set<Item> unsafe = Collections.newSetFromMap(new IdentityHashMap<>());
       failures.forEach(unstored -> unsafe.add(unstored.item()));
       safe = items.stream().filter(item -> !unsafe.contains(item)).toList();
     }
+    suspects.accepted(safe, writeNumber);
     long newest = 0;
     for (Item item : safe) {
       item.receipt().stored();

@@ -37,4 +37,10 @@ public interface Receipt {
    * because steps may have encrypted or enlarged it.
    */
   default void rejected(String reason) {}
+
+  /**
+   * The pipe ends with an error and without storing the item, which may be valid. An input that
+   * cannot read it again after a restart must save it.
+   */
+  default void abandoned(String reason) {}
 }

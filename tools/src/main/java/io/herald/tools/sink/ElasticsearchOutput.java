@@ -27,12 +27,15 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.regex.Pattern;
@@ -67,6 +70,10 @@ public final class ElasticsearchOutput implements Output {
    */
   private static final Pattern ABOUT_DOCUMENT =
       Pattern.compile("(?i)pars|mapp|field|document|malformed");
+
+  /** A valid name, or date math in angle brackets, which the server resolves. */
+  private static final Pattern INDEX_NAME =
+      Pattern.compile("(?![-_+]|\\.\\.?$)[^\\\\/*?\"<>| ,#:]{1,255}|<.+>");
 
   /** What to do if a document exists already. */
   enum Operation {
@@ -163,6 +170,9 @@ public final class ElasticsearchOutput implements Output {
   @Override
   public void check() throws IOException {
     require(user == null || apiKey == null, "use --user or --api-key, not both");
+    require(
+        INDEX_NAME.matcher(indexName("topic", Instant.EPOCH)).matches(),
+        "--index " + index + " is not a valid index name");
     urls.forEach(url -> HttpTargets.check(url, authority));
     if (apiKey != null) {
       credentials =
@@ -252,13 +262,21 @@ public final class ElasticsearchOutput implements Output {
     }
   }
 
+  /** The name of the index. */
+  @Override
+  public String target(Item item) {
+    return indexName(item.topic(), item.at());
+  }
+
+  private String indexName(String topic, Instant time) {
+    return Strftime.format(index, time.atZone(ZoneOffset.UTC))
+        .replace("<TOPIC>", topic.replace("#ephemeral", ""))
+        .toLowerCase(Locale.ROOT); // index names must be lowercase
+  }
+
   private byte[] lines(Item item, byte[] document) {
-    String name =
-        Strftime.format(index, item.at().atZone(ZoneOffset.UTC))
-            .replace("<TOPIC>", item.topic().replace("#ephemeral", ""))
-            .toLowerCase(Locale.ROOT); // index names must be lowercase
     byte[] action =
-        JsonBody.bytes(Map.of(operation.word(), Map.of("_index", name, "_id", item.id())));
+        JsonBody.bytes(Map.of(operation.word(), Map.of("_index", target(item), "_id", item.id())));
     return ByteBuffer.allocate(action.length + document.length + 2)
         .put(action)
         .put((byte) '\n')
@@ -319,17 +337,12 @@ public final class ElasticsearchOutput implements Output {
     }
     String reason = status + " " + excerpt(answer.body());
     return CompletableFuture.failedStage(
-        switch (fault(answer)) {
+        switch (HttpFaults.of(answer)) {
           case MESSAGE -> new RejectedException(reason);
+          case SUSPECT -> new BadRequestException(reason);
           case EITHER -> new ServerErrorException(reason);
           default -> new IOException(reason);
         });
-  }
-
-  /** Elasticsearch explains a 400 in JSON, so any other comes from a proxy or a wrong port. */
-  private static Fault fault(HttpResponse<byte[]> answer) {
-    boolean isForeign = answer.statusCode() == BAD_REQUEST && !read(answer.body()).has("error");
-    return isForeign ? Fault.DESTINATION : HttpFaults.of(answer);
   }
 
   private static String excerpt(byte[] answer) {
@@ -352,15 +365,23 @@ public final class ElasticsearchOutput implements Output {
           new IOException("this is not Elasticsearch; it responded: " + excerpt(answer)));
     }
     List<Failure> failures = new ArrayList<>();
+    Set<String> working = new HashSet<>(); // the indexes that have accepted a document
     if (all.path("errors").asBoolean()) {
       for (int i = 0; i < actions.size(); i++) {
         JsonNode result = all.path("items").path(i).path(operation.word());
         int status = result.path("status").asInt();
         if (status / 100 != 2 && status != CONFLICT) { // a conflict: the document already exists
           failures.add(failure(actions.get(i).item(), status, result.path("error")));
+        } else {
+          working.add(target(actions.get(i).item()));
         }
       }
     }
+    failures.replaceAll(
+        each ->
+            each.fault() == Fault.SUSPECT && working.contains(target(each.item()))
+                ? new Failure(each.item(), each.reason(), Fault.MESSAGE)
+                : each);
     return CompletableFuture.completedStage(failures);
   }
 
@@ -369,8 +390,13 @@ public final class ElasticsearchOutput implements Output {
     String withoutNames = reason.replaceAll("\\[[^]]*]", "");
     Fault fault =
         switch (status) {
-          case BAD_REQUEST ->
-              ABOUT_DOCUMENT.matcher(withoutNames).find() ? Fault.MESSAGE : Fault.EITHER;
+          case BAD_REQUEST -> {
+            if (reason.startsWith(
+                "invalid_index_name")) { // it comes from the options and the topic
+              yield Fault.EITHER;
+            }
+            yield ABOUT_DOCUMENT.matcher(withoutNames).find() ? Fault.MESSAGE : Fault.SUSPECT;
+          }
           case SERVER_ERROR -> Fault.EITHER;
           default -> Fault.DESTINATION;
         };

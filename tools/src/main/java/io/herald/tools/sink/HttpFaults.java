@@ -11,17 +11,6 @@ final class HttpFaults {
   /** How much of a response's body is examined, in bytes. */
   static final int EXCERPT_BYTES = 2 << 10;
 
-  /**
-   * How servers and proxies word a 400 that denies access. Go, nginx, Apache and Tomcat send one if
-   * a TLS port receives plain HTTP, and nginx also for a missing or expired client certificate.
-   */
-  private static final Pattern DENIAL =
-      Pattern.compile(
-          "plain HTTP|HTTPS (server|port)|requires? (TLS|SSL|HTTPS)|(TLS|SSL|HTTPS) (is )?required"
-              + "|(TLS|SSL|client) certificate|unauthorized|unauthenticated|authorization header"
-              + "|api.?key|header or cookie|invalid host",
-          Pattern.CASE_INSENSITIVE);
-
   private static final Pattern WEB_PAGE = Pattern.compile("(?i)<(!doctype )?html");
 
   private HttpFaults() {}
@@ -30,7 +19,7 @@ final class HttpFaults {
   static Fault of(HttpResponse<byte[]> response) {
     boolean isMessageInUrl = response.request().method().equals("GET");
     return switch (response.statusCode()) {
-      case 400 -> isDenial(response) ? Fault.DESTINATION : Fault.MESSAGE;
+      case 400 -> isDenial(response) ? Fault.DESTINATION : Fault.SUSPECT;
       case 413, 422 -> Fault.MESSAGE;
       case 414 -> isMessageInUrl ? Fault.MESSAGE : Fault.DESTINATION;
       case 404 -> isMessageInUrl ? Fault.EITHER : Fault.DESTINATION;
@@ -40,8 +29,7 @@ final class HttpFaults {
   }
 
   private static boolean isDenial(HttpResponse<byte[]> response) {
-    return response.headers().firstValue("WWW-Authenticate").isPresent()
-        || DENIAL.matcher(excerpt(response)).find();
+    return response.headers().firstValue("WWW-Authenticate").isPresent();
   }
 
   /** Whether the response is a page for a browser, such as a login form. */

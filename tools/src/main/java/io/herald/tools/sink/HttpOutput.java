@@ -47,7 +47,6 @@ public final class HttpOutput implements Output {
   private static final String BINARY = "application/octet-stream";
   private static final String BODY = "%s";
   private static final int OK = 200;
-  private static final int BAD_REQUEST = 400;
 
   /** Servers reject longer URLs, and some close the connection instead of returning 414. */
   private static final int GET_BYTES_MAX = 1 << 20;
@@ -226,7 +225,8 @@ public final class HttpOutput implements Output {
   public CompletionStage<List<Failure>> write(List<Item> items) {
     Item item = items.get(0);
     if (sample < 1 && ThreadLocalRandom.current().nextDouble() > sample) {
-      return CompletableFuture.completedStage(List.of());
+      return CompletableFuture.completedStage(
+          List.of(new Failure(item, "is not in the sample", Fault.NONE)));
     }
     if (!gets.isEmpty() && item.body().length > GET_BYTES_MAX) {
       return CompletableFuture.completedStage(
@@ -322,12 +322,10 @@ public final class HttpOutput implements Output {
       return Optional.empty();
     }
     Fault fault = HttpFaults.of(response);
-    String remedy = "";
-    if (status / 100 == 3) {
-      remedy = "; check the credentials, or use the URL that the server redirects to";
-    } else if (status == BAD_REQUEST && fault == Fault.DESTINATION) {
-      remedy = "; check the credentials, and whether the URL needs https://";
-    }
+    String remedy =
+        status / 100 == 3
+            ? "; check the credentials, or use the URL that the server redirects to"
+            : "";
     return Optional.of(new Failure(item, "got status code " + status + remedy, fault));
   }
 

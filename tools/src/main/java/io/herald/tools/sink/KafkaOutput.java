@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.regex.Pattern;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -44,6 +45,7 @@ import picocli.CommandLine.Option;
 @Command(name = "kafka", description = "Publish each message to Apache Kafka.")
 public final class KafkaOutput extends BlockingOutput {
   private static final String EPHEMERAL = "#ephemeral"; // Kafka allows no # in names
+  private static final Pattern TOPIC_NAME = Pattern.compile("(?!\\.\\.?$)[a-zA-Z0-9._-]{1,249}");
 
   @Option(
       names = "--bootstrap-server",
@@ -90,6 +92,14 @@ public final class KafkaOutput extends BlockingOutput {
   /** Kafka silently ignores the settings of a layer that {@code security.protocol} leaves out. */
   @Override
   public void check() {
+    require(
+        TOPIC_NAME.matcher(topicPrefix + "x").matches(),
+        "--topic-prefix " + topicPrefix + " is not valid in a Kafka topic name");
+    for (String name : topicMap.values()) {
+      require(
+          TOPIC_NAME.matcher(name).matches(),
+          "--topic-map: " + name + " is not a valid Kafka topic name");
+    }
     String protocol = settings.getOrDefault("security.protocol", "").toLowerCase(Locale.ROOT);
     for (String name : settings.keySet()) {
       for (String layer : List.of("ssl", "sasl")) {

@@ -240,6 +240,10 @@ public final class OtlpOutput implements Output {
         }
         yield new RejectedException(reason);
       }
+      case SUSPECT -> {
+        acceptedInARow.set(0);
+        yield new BadRequestException(reason);
+      }
       case EITHER -> new ServerErrorException(reason);
       default ->
           new RetryLaterException(

@@ -14,6 +14,7 @@ import io.herald.client.Publication;
 import io.herald.client.TlsFiles;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.message.VisitedSites;
+import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
@@ -148,6 +149,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
   @Override
   public void check() {
     to.check();
+    PartOptions.require(topic == null || TopicName.isValid(topic), "invalid topic name: " + topic);
   }
 
   @Override

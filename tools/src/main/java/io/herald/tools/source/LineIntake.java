@@ -101,6 +101,11 @@ final class LineIntake {
       reject(number, line, reason);
       stored();
     }
+
+    @Override
+    public void abandoned(String reason) {
+      rejected(reason);
+    }
   }
 
   /** Stops accepting lines, and returns when all are stored. */

@@ -1,8 +1,10 @@
 package io.herald.tools.source;
 
+import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
+import io.herald.tools.pipe.PartOptions;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -62,6 +64,11 @@ public final class StdinInput implements Input {
 
   public StdinInput(InputStream in) {
     this.in = in;
+  }
+
+  @Override
+  public void check() {
+    PartOptions.require(TopicName.isValid(topic), "--topic " + topic + " is invalid");
   }
 
   @Override

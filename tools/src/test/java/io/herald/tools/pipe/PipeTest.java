@@ -18,12 +18,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PipeTest {
@@ -237,6 +239,72 @@ class PipeTest {
       assertThat(pipe.stats().stored()).isEqualTo(3);
     }
     assertThat(givenBack).hasValue(0);
+  }
+
+  /** Fails the items whose text matches, one per write. */
+  private record Failing(Predicate<String> fails, Fault fault) implements Output {
+    @Override
+    public CompletionStage<List<Failure>> write(List<Item> items) {
+      Item item = items.get(0);
+      return CompletableFuture.completedStage(
+          fails.test(item.text()) ? List.of(new Failure(item, "no", fault)) : List.of());
+    }
+
+    @Override
+    public int batchMax() {
+      return 1;
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"SUSPECT, 1", "EITHER, 0"})
+  void laterItemsOvertakeOneThatMayBeBad(Fault fault, int rejected) throws Exception {
+    Output output = new Failing("0"::equals, fault);
+    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
+      Await.until("the others are stored", () -> pipe.stats().stored() == 2);
+      Await.until(
+          "it is retried", pipe::stats, stats -> stats.failedAttempts() + stats.rejected() > 1);
+      assertThat(pipe.stats().rejected()).isEqualTo(rejected);
+    }
+  }
+
+  @Test
+  void nothingIsRejectedWhileEveryItemIsASuspect() throws Exception {
+    AtomicInteger writes = new AtomicInteger();
+    Output output = new Failing(any -> writes.incrementAndGet() <= 4, Fault.SUSPECT);
+    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
+      pipe.ended().toCompletableFuture().join();
+      assertThat(pipe.stats().stored()).isEqualTo(3);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void aPipeFailsIfItsLastItemRemainsASuspect() throws Exception {
+    Output output = new Failing("2"::equals, Fault.SUSPECT);
+    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
+      assertThatThrownBy(() -> pipe.ended().toCompletableFuture().join())
+          .hasMessageContaining("did not accept all messages");
+      assertThat(pipe.stats().rejected()).isZero();
+    }
+  }
+
+  @Test
+  void overlappingWritesProveNothingAboutASuspect() {
+    Suspects suspects = new Suspects(Item::topic);
+    Item suspect = new Item("t", "1", 1, 1, new byte[1], Receipt.NONE);
+    List<Item> other = List.of(suspect.withKey("other"));
+    long beforeFailure = suspects.writeStarted(other);
+    assertThat(suspects.failed(suspect)).isFalse();
+    suspects.accepted(other, beforeFailure);
+    suspects.accepted(List.of(suspect.withTopic("elsewhere")), suspects.writeStarted(other));
+
+    suspects.writeStarted(List.of(suspect));
+    suspects.accepted(other, suspects.writeStarted(other));
+    assertThat(suspects.failed(suspect)).isFalse();
+
+    suspects.writeStarted(List.of(suspect));
+    assertThat(suspects.failed(suspect)).isTrue();
   }
 
   /** With a pause after each bad item, this would take hours. */

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.testkit.Await;
 import io.herald.tools.pipe.Fault;
+import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
@@ -143,8 +144,9 @@ class ElasticsearchOutputTest {
   @CsvSource({
     "400, mapper_parsing_exception, failed to parse field [n], MESSAGE",
     "400, illegal_argument_exception, Limit of total fields [1000] has been exceeded, MESSAGE",
-    "400, illegal_argument_exception, pipeline with id [parse] does not exist, EITHER",
-    "400, index_closed_exception, closed, EITHER",
+    "400, illegal_argument_exception, pipeline with id [parse] does not exist, SUSPECT",
+    "400, index_closed_exception, closed, SUSPECT",
+    "400, invalid_index_name_exception, Invalid index name [_a], EITHER",
     "403, security_exception, action [indices:admin/mapping/auto_put] is unauthorized, DESTINATION"
   })
   void onlyAnErrorAboutTheDocumentRejectsIt(int status, String type, String reason, Fault fault)
@@ -157,6 +159,21 @@ class ElasticsearchOutputTest {
     output.open();
 
     assertThat(write(output)).extracting(Output.Failure::fault).containsExactly(fault);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"orders, MESSAGE", "other, SUSPECT"})
+  void a400IsAboutTheDocumentIfItsIndexAcceptsAnother(String topic, Fault fault) throws Exception {
+    strange.set(
+        "{'errors':true,'items':[{'create':{'status':400}},{'create':{'status':201}}]}"
+            .replace('\'', '"'));
+    ElasticsearchOutput output = output();
+    output.open();
+    Item item = NumberedInput.item(0, "{}", Receipt.NONE);
+
+    assertThat(output.write(List.of(item, item.withTopic(topic))).toCompletableFuture().get())
+        .extracting(Output.Failure::fault)
+        .containsExactly(fault);
   }
 
   @Test

@@ -145,7 +145,9 @@ class HttpOutputTest {
 
   @Test
   void aMessageThatTheServerCannotUnderstandIsRejected() throws Exception {
-    assertThat(new NumberedInput(3, i -> i == 1 ? "bad" : "good").moveTo(output("/")))
+    String url = "http://127.0.0.1:" + server.getAddress().getPort();
+    HttpOutput output = NumberedInput.with(new HttpOutput("test"), "--post=" + url, "-n", "1");
+    assertThat(new NumberedInput(3, i -> i == 1 ? "bad" : "good").moveTo(output))
         .containsOnlyKeys("bad")
         .containsValue("got status code 400");
     assertThat(stored).containsExactly("good", "good");
@@ -153,11 +155,8 @@ class HttpOutputTest {
 
   @ParameterizedTest
   @CsvSource({
-    "400, Client sent an HTTP request to an HTTPS server., DESTINATION",
-    "400, <html>The plain HTTP request was sent to HTTPS port, DESTINATION",
-    "400, <html>No required SSL certificate was sent, DESTINATION",
-    "400, This combination of host and port requires TLS., DESTINATION",
-    "400, Unexpected token; see https://example.org/errors, MESSAGE",
+    "400, Client sent an HTTP request to an HTTPS server., SUSPECT",
+    "400, cannot parse: user unauthorized, SUSPECT",
     "401, no, DESTINATION",
     "403, no, DESTINATION",
     "404, no, DESTINATION",
@@ -214,7 +213,10 @@ class HttpOutputTest {
               "--post=https://127.0.0.1:" + secure.getAddress().getPort(),
               "--tls-root-ca-file=" + trusted,
               "--header=@" + header);
-      assertThat(problem(output)).contains("unknown CA");
+      output.open();
+      Await.until(
+          "the old CA is in use",
+          () -> String.valueOf(catchThrowable(() -> write(output))).contains("unknown CA"));
 
       Files.writeString(header, "Token: new");
       authority.writeCa(trusted);
@@ -276,6 +278,23 @@ class HttpOutputTest {
     assertThatThrownBy(output::open)
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageStartingWith("--header");
+  }
+
+  @Test
+  void aFixedNameThatNoMessageCanUseIsRejectedAtTheStart() {
+    List<Output> outputs =
+        List.of(
+            NumberedInput.with(new TopicOutput(), "--nsqd-tcp-address=x:1", "orders/eu"),
+            NumberedInput.with(new ElasticsearchOutput(), "--url=http://x", "--index=orders/eu"),
+            NumberedInput.with(
+                new KafkaOutput(), "--bootstrap-server=x:1", "--topic-prefix=orders/eu"),
+            NumberedInput.with(
+                new KafkaOutput(), "--bootstrap-server=x:1", "--topic-map=a=orders/eu"));
+    for (Output output : outputs) {
+      assertThatIllegalArgumentException()
+          .isThrownBy(output::check)
+          .withMessageContaining("orders/eu");
+    }
   }
 
   @ParameterizedTest
