@@ -9,9 +9,7 @@ import io.herald.broker.inspect.DescribeHistory.HistoryRange;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change;
-import io.herald.broker.request.ImportedRanges;
 import io.herald.broker.request.Published;
-import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
@@ -282,16 +280,11 @@ public final class NsqdImport {
 
   /** Imports a topic. Returns the total number of imported messages, including earlier runs. */
   private long importTopic(TopicName topic, List<Queue> queues) throws IOException {
-    Map<String, String> ranges = new TreeMap<>();
     long messages = 0;
     for (Queue queue : queues) {
       if (queue.channel().isPresent()) {
         messages += importQueue(queue);
-        ranges.putAll(ImportedRanges.of(queue.channel().get(), log.of(queue).offsets()));
       }
-    }
-    if (!ranges.isEmpty()) {
-      change(topic, new ConfigChange(Optional.empty(), ranges));
     }
     for (Queue queue : queues) {
       if (queue.channel().isEmpty()) {
@@ -358,9 +351,7 @@ public final class NsqdImport {
     TopicName topic = queue.topic();
     return await( // isAdmitted=true exempts the import from the topic's publish limit
         topic,
-        () ->
-            broker.publishRest(
-                topic, "", ImportedRanges.PARTITION, bodies, 0, metadata, true, Cancellation.NONE));
+        () -> broker.publishRest(topic, "", 0, bodies, 0, metadata, true, Cancellation.NONE));
   }
 
   private void change(TopicName topic, Change change) {

@@ -57,6 +57,11 @@ public final class ChannelProtocol {
   /** Gives the channel all offsets that operators have declared lost, so that it skips them. */
   public record Lost(OffsetRanges offsets) implements Command {}
 
+  /**
+   * Gives the channel all offsets that are known to be for other channels, so that it skips them.
+   */
+  public record Foreign(OffsetRanges offsets) implements Command {}
+
   /** Requests the set of messages that the channel still needs. */
   public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 
@@ -66,17 +71,8 @@ public final class ChannelProtocol {
    */
   public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
 
-  /**
-   * Gives the channel its current topic and channel settings.
-   *
-   * @param foreign offsets to skip, because they were imported from nsqd for other channels
-   */
-  public record Configured(TopicSettings topic, ChannelSettings channel, OffsetRanges foreign)
-      implements Command {
-    public Configured(TopicSettings topic, ChannelSettings channel) {
-      this(topic, channel, OffsetRanges.EMPTY);
-    }
-  }
+  /** Gives the channel its current topic and channel settings. */
+  public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
 
   /**
    * Stops the channel so that it can move to another node. The channel first stores its progress

@@ -41,6 +41,9 @@ final class BatchSource {
   /** One read from the store may use at most the free memory budget divided by this number. */
   private static final int READS_PER_BUDGET = 32;
 
+  /** A stream reads through this many bytes for other channels, about as many as it reads ahead. */
+  private static final long SKIPPED_BYTES_MAX = 1 << 20;
+
   private static final Duration RETRY_AFTER = Duration.ofSeconds(1);
 
   /** How often an idle channel checks whether it must drop its buffered batches to free memory. */
@@ -51,11 +54,10 @@ final class BatchSource {
   private final ChannelName name;
   private final ChannelLedger ledger;
   private final Restores restores;
-  private final ForeignMessages foreign;
-  private OffsetRanges imported = OffsetRanges.EMPTY; // offsets meant for other channels
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
+  private OffsetRanges foreign = OffsetRanges.EMPTY;
   private long bufferedBytes;
   private long countedBytes; // bytes currently charged to the budget
   private long readableTo;
@@ -76,17 +78,12 @@ final class BatchSource {
   private long pulls;
   private long probedOffset = -1; // see probeGap()
 
-  BatchSource(
-      ChannelContext context,
-      ChannelLedger ledger,
-      ForeignMessages foreign,
-      DeferredAhead deferred) {
+  BatchSource(ChannelContext context, ChannelLedger ledger, DeferredAhead deferred) {
     this.context = context;
     this.budget = HeapBudget.READ_AHEAD.of(context.spec().partition().topic());
     this.name = context.spec().name();
     this.ledger = ledger;
     this.restores = context.spec().restores();
-    this.foreign = foreign;
     this.deferred = deferred;
     this.readableTo = ledger.readOffset();
     deferred.exclude(ledger.cancelledUnread());
@@ -98,19 +95,19 @@ final class BatchSource {
   }
 
   /** Allows reading up to {@code offset}. Returns how many messages that adds for this channel. */
-  long makeReadable(long offset, long foreignCount) {
-    long added = Math.max(0, restores.count(readableTo, offset) - foreignCount);
+  long makeReadable(long offset) {
+    long added = Math.max(0, restores.count(readableTo, offset) - foreignCount(readableTo, offset));
     readableTo = offset;
     discardReadDeferrals();
     return added;
   }
 
   /** Makes previously published messages readable, and returns how many are for this channel. */
-  long makeReadable(ChannelProtocol.ReadableTo readable, long foreignCount) {
+  long makeReadable(ChannelProtocol.ReadableTo readable) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
     deferred.exclude(ledger.cancelledUnread());
     deferred.exclude(ledger.lost());
-    return makeReadable(readable.offset(), foreignCount);
+    return makeReadable(readable.offset());
   }
 
   /** Stops counting these messages as deferred if they were canceled before they were read. */
@@ -126,22 +123,23 @@ final class BatchSource {
     if (ahead <= 0) {
       return 0;
     }
-    long notForIt = unreadForeign() + ledger.cancelledUnread().size();
+    long notForIt = foreignCount(ledger.readOffset(), readableTo) + ledger.cancelledUnread().size();
     return Math.max(0, ahead - notForIt - unreadLost() - unreadDeferred());
   }
 
-  private long unreadForeign() {
-    long noted = foreign.countFrom(ledger.readOffset());
-    return hasUnreadImported() ? foreign().offsetCount() : noted;
+  /** The offsets that are known to be for other channels. The log may contain more of them. */
+  OffsetRanges foreign() {
+    return foreign;
   }
 
-  private boolean hasUnreadImported() {
-    return !imported.isEmpty() && imported.end(imported.rangeCount() - 1) > ledger.readOffset();
+  void foreign(OffsetRanges offsets) {
+    foreign = offsets;
   }
 
-  /** Sets the offsets that were imported from nsqd for other channels. */
-  void importedForOthers(OffsetRanges offsets) {
-    imported = offsets;
+  long foreignCount(long from, long to) {
+    return foreign.isEmpty() || from >= foreign.end(foreign.rangeCount() - 1)
+        ? 0
+        : foreign.within(from, to).offsetCount();
   }
 
   private long unreadLost() {
@@ -149,7 +147,7 @@ final class BatchSource {
       return 0;
     }
     OffsetRanges lost = ledger.unreadWithin(ledger.lost(), readableTo);
-    return lost.isEmpty() ? 0 : lost.without(foreign()).offsetCount();
+    return lost.isEmpty() ? 0 : lost.without(foreign).offsetCount();
   }
 
   /** Drops the buffered batches, and stops counting lost messages as deferred. */
@@ -158,12 +156,25 @@ final class BatchSource {
     clear();
   }
 
-  /** Skips lost offsets at the read position. This requires neither a read nor a ready consumer. */
-  void skipLost() {
-    OffsetRanges lost = ledger.lost();
-    if (!lost.isEmpty() && lost.contains(ledger.readOffset())) {
-      ledger.skipUnread(Math.min(readableTo, lost.end(lost.rangeAt(ledger.readOffset()))));
+  /**
+   * Skips the offsets at the read position that are lost or for other channels. This requires
+   * neither a read nor a ready consumer.
+   */
+  void skipUndeliverable() {
+    while (hasUnread()) {
+      long offset = ledger.readOffset();
+      if (ledger.lost().contains(offset)) {
+        ledger.skipUnread(Math.min(readableTo, endOfRange(ledger.lost(), offset)));
+      } else if (foreign.contains(offset)) {
+        ledger.skipForeign(Math.min(readableTo, endOfRange(foreign, offset)));
+      } else {
+        return;
+      }
     }
+  }
+
+  private static long endOfRange(OffsetRanges ranges, long offset) {
+    return ranges.end(ranges.rangeAt(offset));
   }
 
   long unreadDeferred() {
@@ -185,7 +196,7 @@ final class BatchSource {
                 span -> span.count() + span.cancelled().offsetCount() == span.to() - span.from())
             .toList();
     return DeferredSpan.offsets(later)
-        .union(foreign())
+        .union(foreign.within(ledger.readOffset(), readableTo))
         .union(OffsetRanges.copyOf(ledger.cancelledUnread()))
         .union(restores.gaps())
         .union(ledger.lost())
@@ -195,12 +206,6 @@ final class BatchSource {
   /** When the next unread deferred message is due, in epoch ms; Long.MAX_VALUE if there is none. */
   long nextDueMillis() {
     return hasUnread() ? deferred.nextDueMillis() : Long.MAX_VALUE;
-  }
-
-  OffsetRanges foreign() {
-    return hasUnreadImported()
-        ? foreign.known().union(imported).within(ledger.readOffset(), readableTo)
-        : foreign.known();
   }
 
   boolean hasUnread() {
@@ -223,9 +228,8 @@ final class BatchSource {
    */
   long tailAdvanced(ChannelProtocol.TailAdvanced advanced) {
     MessageBatch batch = advanced.batch();
-    int foreignCount = foreign.note(batch, name);
     deferred.note(batch, name, NodeClock.millis());
-    long added = makeReadable(advanced.tail(), foreignCount);
+    long added = makeReadable(advanced.tail());
     boolean isNext = batches.isEmpty() && batch.contains(ledger.readOffset());
     if (isNext && !isAsking && reading == null && ledger.consumerCount() > 0) {
       buffer(batch);
@@ -302,7 +306,7 @@ final class BatchSource {
 
   /** Returns the batch with the next unread message, or null. Skips messages for other channels. */
   MessageBatch next() {
-    while (!batches.isEmpty()) {
+    for (skipUndeliverable(); !batches.isEmpty(); skipUndeliverable()) {
       MessageBatch batch = batches.peek();
       if (batch.endOffset() <= ledger.readOffset()) {
         bufferedBytes -= batch.heapBytes();
@@ -318,6 +322,7 @@ final class BatchSource {
       }
     }
     skipGap();
+    skipUndeliverable();
     discardReadDeferrals();
     return null;
   }
@@ -332,8 +337,8 @@ final class BatchSource {
     long end = Math.min(upTo, readableTo);
     long from = Math.max(ledger.readOffset(), compactedTo);
     long lost = restores.count(from, end);
-    if (lost > 0) { // do not report offsets that have already been declared lost
-      lost -= ledger.lost().within(from, end).offsetCount();
+    if (lost > 0) { // do not report offsets that have been declared lost or are for other channels
+      lost -= ledger.lost().union(foreign).within(from, end).offsetCount();
     }
     if (lost > 0) {
       context.reportMissing(lost, from);
@@ -430,12 +435,22 @@ final class BatchSource {
     } else if (pulled.isPresent()) {
       isLastReadEmpty = false;
       pulled.get().forEach(this::buffer);
+      if (startsLongJump(batches.getLast())) {
+        stopReading();
+      }
     } else {
       reading = null;
       if (isLastReadEmpty) {
         lose(readingFrom.endOffset());
       }
     }
+  }
+
+  /** Whether so many messages for other channels follow a batch that a new stream is faster. */
+  private boolean startsLongJump(MessageBatch batch) {
+    long last = batch.endOffset() - 1;
+    long following = foreign.contains(last) ? endOfRange(foreign, last) - batch.endOffset() : 0;
+    return following * (batch.sizeBytes() / batch.count()) > SKIPPED_BYTES_MAX;
   }
 
   private void stopReading() {

@@ -116,7 +116,6 @@ final class Delivery {
   Delivery(
       ChannelContext context,
       ChannelLedger ledger,
-      ForeignMessages foreign,
       DeferredAhead deferred,
       long replayedTo,
       ChannelStats stats) {
@@ -136,7 +135,7 @@ final class Delivery {
     this.finishDelays = stats.finishDelays;
     this.latency = stats.measureLatency(context.shared().broker()).orElse(null);
     this.durations = context.shared().stats().times();
-    this.batches = new BatchSource(context, ledger, foreign, deferred);
+    this.batches = new BatchSource(context, ledger, deferred);
     this.oldest = new OldestMessage(context, ledger, batches, times, this.stats);
     this.giveUps = new GiveUps(context, this.stats);
     this.unreadable = new UnreadableRanges(context, ledger);
@@ -256,22 +255,24 @@ final class Delivery {
    * the message count only if the channel is new.
    */
   void recoveredTo(long offset, boolean isNew) {
-    long added = batches.makeReadable(offset, 0);
+    long added = batches.makeReadable(offset);
     stats.add(MESSAGES, isNew ? added : 0);
   }
 
   /** Restores the counters that the previous leader had. Call it after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
-
-    stats.continueFrom(
-        MESSAGES, restores.count(startOffset, batches.readableTo()) - ledger.skippedCount());
+    // The ledger also counts deleted messages, but not those that were emptied or skipped.
+    long foreign =
+        Math.max(
+            ledger.skippedCount() + batches.foreignCount(ledger.readOffset(), batches.readableTo()),
+            batches.foreignCount(startOffset, batches.readableTo()));
+    stats.continueFrom(MESSAGES, restores.count(startOffset, batches.readableTo()) - foreign);
     stats.continueFrom(REQUEUED, ledger.counters().requeued());
     stats.continueFrom(TIMED_OUT, ledger.counters().timedOut());
   }
 
-  /** Makes more messages readable; {@code foreignCount} of them are for other channels. */
-  void makeReadable(ChannelProtocol.ReadableTo readable, long foreignCount) {
-    stats.add(MESSAGES, batches.makeReadable(readable, foreignCount));
+  void makeReadable(ChannelProtocol.ReadableTo readable) {
+    stats.add(MESSAGES, batches.makeReadable(readable));
   }
 
   /** Sets the maximum age of delivered messages; zero = unlimited. */
@@ -351,7 +352,6 @@ final class Delivery {
         deferred() > 0
             || ledger.parked().count() > 0
             || !batches.unreadDeferrals().isEmpty()
-            || !batches.foreign().within(ledger.readOffset(), Long.MAX_VALUE).isEmpty()
             || ledger.hasDeadLetters()
             || ledger.deadLetters().hasReasons()
             || giveUps.latest().length > 0;
@@ -422,7 +422,7 @@ final class Delivery {
       applyFilters(true);
     }
     memory.limit();
-    batches.skipLost();
+    batches.skipUndeliverable();
     if (ledger.limitConsumers(now)) {
       publishConsumerStats();
     }

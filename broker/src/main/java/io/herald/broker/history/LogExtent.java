@@ -1,7 +1,7 @@
 package io.herald.broker.history;
 
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.OffsetIndex;
-import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import java.util.List;
 
@@ -24,11 +24,11 @@ public record LogExtent(List<Segment> segments) {
     return segments.stream().mapToLong(each -> each.archived().bytes()).sum();
   }
 
-  /** The number of offsets at or after {@code offset} that an operator has declared lost. */
-  public long lostFrom(long offset) {
+  /** How many of these offsets an operator has declared lost. */
+  public long lostWithin(OffsetRanges offsets) {
     return segments.stream()
-        .mapToLong(
-            each -> each.archived().loss().offsets().within(offset, Long.MAX_VALUE).offsetCount())
+        .map(each -> each.archived().loss().offsets())
+        .mapToLong(lost -> lost.offsetCount() - lost.without(offsets).offsetCount())
         .sum();
   }
 
@@ -42,13 +42,18 @@ public record LogExtent(List<Segment> segments) {
   /**
    * Counts the messages from {@code offset} on that compaction has removed, up to the segment that
    * contains {@code end}. May undercount within a compacted segment.
+   *
+   * @param ignored offsets that do not count, such as the gaps that restores have left
    */
-  public long compactedAway(long offset, long end, Restores restores) {
+  public long compactedAway(long offset, long end, OffsetRanges ignored) {
     long removed = 0;
     long from = offset;
     for (Segment each : segments) {
       if (from < end && from < each.endOffset()) {
-        removed += Math.max(0, restores.count(from, each.endOffset()) - each.messageCount());
+        long base = Math.max(from, each.baseOffset());
+        long inSegment = ignored.gapsWithin(base, each.endOffset()).offsetCount();
+        removed += ignored.gapsWithin(from, base).offsetCount();
+        removed += Math.max(0, inSegment - each.messageCount());
         from = each.endOffset();
       }
     }
@@ -79,15 +84,16 @@ public record LogExtent(List<Segment> segments) {
     return 0;
   }
 
-  /** Estimates the size of the messages from an offset on, using the segments' sparse indexes. */
-  public long bytesFrom(long offset) {
+  /** Estimates the size of the messages at these offsets, using the segments' sparse indexes. */
+  public long bytesOf(OffsetRanges offsets) {
     long bytes = 0;
     for (Segment segment : segments) {
-      if (segment.baseOffset() >= offset) {
-        bytes += segment.bytes();
-      } else if (segment.endOffset() > offset) {
-        bytes += Math.round(segment.bytes() * (1 - shareBefore(segment, offset)));
+      OffsetRanges inside = offsets.within(segment.baseOffset(), segment.endOffset());
+      double share = 0;
+      for (int n = 0; n < inside.rangeCount(); n++) {
+        share += shareBefore(segment, inside.end(n)) - shareBefore(segment, inside.start(n));
       }
+      bytes += Math.round(segment.bytes() * share);
     }
     return bytes;
   }

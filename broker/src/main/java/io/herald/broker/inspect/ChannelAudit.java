@@ -18,6 +18,7 @@ import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /**
  * The message counts of one channel. Most are collected in the channel's actor, and the rest in the
@@ -59,33 +60,42 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
     long expired = channel.ledger().expiredCount();
     long skipped = channel.ledger().skippedCount();
     long dropped = channel.ledger().droppedCount();
-    long byClients = finished - (dead + expired + skipped + dropped);
     long readableTo = channel.readableTo();
-    long lost = channel.ledger().unreadWithin(channel.ledger().lost(), readableTo).offsetCount();
-    long cancelled = channel.ledger().cancelledUnread().headSet(readableTo).size() + lost;
+    long toSkip = unread(channel, channel.foreign().without(channel.ledger().lost()));
+    long cancelled = canceledOrLost(channel);
     return new ChannelAudit(
         readableTo,
         ledger.ackFloor(),
         stored.cursor().isPresent(),
-        (tail, more) -> {
-          differences.addAll(more);
-          return new ChannelMessageCounts(
-              name,
-              from,
-              restores.count(from, tail),
-              byClients + cancelled,
-              dropped,
-              restores.count(ledger.readOffset(), readableTo) - cancelled + ledger.waiting(),
-              ledger.inFlight(),
-              ledger.deferred(),
-              ledger.deadLettering(),
-              dead,
-              expired,
-              skipped,
-              restores.count(readableTo, tail),
-              cursor(stored),
-              differences);
-        });
+        (tail, more) ->
+            new ChannelMessageCounts(
+                name,
+                from,
+                restores.count(from, tail),
+                finished - (dead + expired + skipped + dropped) + cancelled,
+                dropped,
+                restores.count(ledger.readOffset(), readableTo)
+                    - cancelled
+                    - toSkip
+                    + ledger.waiting(),
+                ledger.inFlight(),
+                ledger.deferred(),
+                ledger.deadLettering(),
+                dead,
+                expired,
+                skipped + toSkip,
+                restores.count(readableTo, tail),
+                cursor(stored),
+                Stream.concat(differences.stream(), more.stream()).toList()));
+  }
+
+  private static long canceledOrLost(ChannelAccess channel) {
+    return channel.ledger().cancelledUnread().headSet(channel.readableTo()).size()
+        + unread(channel, channel.ledger().lost());
+  }
+
+  private static long unread(ChannelAccess channel, OffsetRanges offsets) {
+    return channel.ledger().unreadWithin(offsets, channel.readableTo()).offsetCount();
   }
 
   /** Counts the finished messages, from the stored cursor if that is up to date. */

@@ -10,6 +10,8 @@ import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.config.TopicSettings.WhenFull;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.MessageId;
@@ -106,7 +108,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
    * @param dropped unfinished messages dropped because the topic was full, since the channel was
    *     created
    * @param lagMessages number of unfinished messages in any state
-   * @param lagBytes estimated size of these messages; see {@link LogExtent#bytesFrom}
+   * @param lagBytes estimated size of these messages; see {@link LogExtent#bytesOf}
    * @param oldestUnfinishedAgeMs age of the oldest of these messages; empty if there is none or it
    *     cannot be read
    */
@@ -176,21 +178,48 @@ public record DescribePartition() implements PartitionRequest, Retryable {
     }
   }
 
+  /**
+   * A channel and the offsets from its ack floor on, without those that have no message for it.
+   * Includes the messages that a paused topic holds, of which the channel itself does not know.
+   */
+  private record Backlog(Seen seen, OffsetRanges offsets) {
+    static List<Backlog> of(PartitionAccess partition, List<Seen> channels) {
+      Audiences audiences = partition.audiences();
+      OffsetRanges notForAll = audiences.all().union(partition.restores().gaps());
+      return channels.stream()
+          .map(
+              seen ->
+                  new Backlog(
+                      seen,
+                      notForAll
+                          .without(audiences.of(seen.name()))
+                          .gapsWithin(seen.ackFloor(), partition.tail())))
+          .toList();
+    }
+
+    /** The offset of the oldest unfinished message; -1 if there is none. */
+    long oldest() {
+      return offsets.isEmpty() ? -1 : offsets.start(0);
+    }
+  }
+
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     partition.<Seen>visitAll(
         replyTo,
         (name, channel, seen) -> seen.complete(Seen.of(name, channel)),
-        channels -> readTimes(partition, channels, replyTo));
+        channels -> readTimes(partition, Backlog.of(partition, channels), replyTo));
   }
 
-  private void readTimes(PartitionAccess partition, List<Seen> channels, ReplyTarget replyTo) {
+  private void readTimes(PartitionAccess partition, List<Backlog> channels, ReplyTarget replyTo) {
     long first = partition.firstOffset();
     long tail = partition.tail();
     Restores restores = partition.restores();
     // Count now, because more messages may be published during the read below.
     long heldFrom = Math.max(first, partition.releasedTo());
-    long held = restores.count(heldFrom, tail) - partition.extent().lostFrom(heldFrom);
+    long held =
+        restores.count(heldFrom, tail)
+            - partition.extent().lostWithin(OffsetRanges.of(heldFrom, tail));
     long messages =
         partition.id().topic().isEphemeral()
             ? tail - first
@@ -214,17 +243,15 @@ public record DescribePartition() implements PartitionRequest, Retryable {
                       extent.segments().size(),
                       held,
                       Optional.ofNullable(times.get(restores.advance(first, 0))),
-                      channels.stream()
-                          .map(seen -> lag(seen, partition, extent, tail, times))
-                          .toList());
+                      channels.stream().map(each -> lag(each, partition, extent, times)).toList());
               replyTo.answer(describe(partition, contents));
             });
   }
 
   /** The offsets of the oldest retained message and of each channel's oldest unfinished one. */
-  private static long[] oldestOffsets(PartitionAccess partition, List<Seen> channels) {
+  private static long[] oldestOffsets(PartitionAccess partition, List<Backlog> channels) {
     long first = partition.firstOffset();
-    return LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Seen::ackFloor))
+    return LongStream.concat(LongStream.of(first), channels.stream().mapToLong(Backlog::oldest))
         .map(offset -> partition.restores().advance(offset, 0))
         .filter(offset -> offset >= first && offset < partition.tail())
         .sorted()
@@ -248,13 +275,11 @@ public record DescribePartition() implements PartitionRequest, Retryable {
   }
 
   private static ChannelLag lag(
-      Seen seen, PartitionAccess partition, LogExtent extent, long tail, Map<Long, Instant> times) {
-    Restores restores = partition.restores();
-    long unread =
-        Math.max(0, restores.count(seen.readOffset(), tail) - extent.lostFrom(seen.readOffset()));
-    long unreadBytes = extent.bytesFrom(seen.readOffset());
-    long readBytes = extent.bytesFrom(seen.ackFloor()) - unreadBytes;
-    long read = Math.max(1, restores.count(seen.ackFloor(), seen.readOffset()));
+      Backlog backlog, PartitionAccess partition, LogExtent extent, Map<Long, Instant> times) {
+    Seen seen = backlog.seen();
+    OffsetRanges read = backlog.offsets().within(0, seen.readOffset());
+    OffsetRanges unread = backlog.offsets().without(read);
+    double unfinishedShare = (double) seen.unfinished() / Math.max(1, read.offsetCount());
     return new ChannelLag(
         seen.name(),
         seen.isPaused(),
@@ -263,8 +288,8 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         seen.inFlight(),
         seen.deferred(),
         seen.dropped(),
-        unread + seen.unfinished(),
-        unreadBytes + Math.round((double) readBytes * seen.unfinished() / read),
-        Optional.ofNullable(times.get(restores.advance(seen.ackFloor(), 0))).map(Age::new));
+        unread.offsetCount() - extent.lostWithin(unread) + seen.unfinished(),
+        extent.bytesOf(unread) + Math.round(extent.bytesOf(read) * unfinishedShare),
+        Optional.ofNullable(times.get(backlog.oldest())).map(Age::new));
   }
 }

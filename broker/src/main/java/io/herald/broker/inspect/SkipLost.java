@@ -277,8 +277,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
 
   private static long unfinished(ChannelAccess channel, OffsetRanges offsets) {
     ChannelLedger ledger = channel.ledger();
-    OffsetRanges unread =
-        ledger.unreadWithin(offsets, Long.MAX_VALUE).without(channel.unreadForeign());
+    OffsetRanges unread = ledger.unreadWithin(offsets, Long.MAX_VALUE).without(channel.foreign());
     return ledger.unfinishedWithin(offsets) + unread.offsetCount();
   }
 

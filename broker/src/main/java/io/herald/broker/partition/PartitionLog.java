@@ -40,6 +40,7 @@ import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
@@ -153,6 +154,7 @@ final class PartitionLog {
   private long snapshotSequenceNr; // 0 if the open segment has had no snapshot since startup
   private long segmentNumber; // 0 until the first segment has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
+  private Audiences audiences = Audiences.NONE; // those of the manifest and the open segment
   private MessageBatch writing;
   private long tail;
   private long keysFrom; // deduplication keys below this offset were evicted to save memory
@@ -413,6 +415,7 @@ final class PartitionLog {
               recovered.lostMessages());
     }
     segmentState = recovered;
+    audiences = manifest.state().audiences().and(recovered.audiences());
     if (!isResuming) {
       snapshotSequenceNr = 0;
     }
@@ -516,6 +519,11 @@ final class PartitionLog {
   /** The stored offsets that an operator has declared lost. */
   OffsetRanges lost() {
     return lost;
+  }
+
+  /** The stored messages that are for a single channel. */
+  Audiences audiences() {
+    return audiences;
   }
 
   Restores restores() {
@@ -830,6 +838,7 @@ final class PartitionLog {
       var unused = saveSnapshot();
     }
     tail = batch.endOffset();
+    audiences = audiences.with(batch);
     if (batch.deferrals().size() > 0) {
       noteDeferrals(batch);
     }
@@ -912,7 +921,8 @@ final class PartitionLog {
             segmentState.bytes(),
             written,
             segmentState.lastDueMillis(),
-            segmentState.index()));
+            segmentState.index(),
+            segmentState.audiences()));
     long base = tail;
     long number = manifest.state().nextSegment();
     if (isRestoring() || isOpenSegmentMissing) {
@@ -1032,6 +1042,7 @@ final class PartitionLog {
   /** Drops what has expired from memory, and clears the cache of an idle partition. */
   void housekeep() {
     forgetDeferrals();
+    audiences = audiences.from(isEphemeral ? cachedFrom() : oldestOffset);
     keyWindow.evict(NodeClock.millis());
     countKeys();
     if (isEphemeral || isDown) {

@@ -63,6 +63,7 @@ import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -825,6 +826,11 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     @Override
     public Restores restores() {
       return log.restores();
+    }
+
+    @Override
+    public Audiences audiences() {
+      return log.audiences();
     }
 
     @Override

@@ -44,8 +44,8 @@ public interface ChannelAccess {
   /** Unread messages, except those known to be canceled, deferred or meant for other channels. */
   OffsetRanges unreadReady();
 
-  /** Unread messages that are known to be intended for other channels. */
-  OffsetRanges unreadForeign();
+  /** The messages, read or unread, that are known to be for other channels. */
+  OffsetRanges foreign();
 
   /** The offsets of the latest messages that a client has probably discarded, ascending. */
   long[] gaveUp();

@@ -8,6 +8,7 @@ import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.MissingSegment;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
@@ -36,6 +37,9 @@ public interface PartitionAccess {
 
   /** The offsets that restores from backups have skipped, which contain no messages. */
   Restores restores();
+
+  /** The messages that are for a single channel. */
+  Audiences audiences();
 
   /** The first offset that channels may not read yet. Pausing the topic keeps it from advancing. */
   long releasedTo();

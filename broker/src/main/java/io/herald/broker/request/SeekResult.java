@@ -23,12 +23,12 @@ public record SeekResult(long was, long offset, long end, long replayed, long sk
     SeekEffect effect = channel.ledger().seekEffect(seek);
     long read = channel.ledger().readOffset();
     OffsetRanges gaps = channel.restores().gaps().union(channel.ledger().lost());
-    OffsetRanges notForIt = gaps.union(channel.unreadForeign());
+    OffsetRanges notForIt = gaps.union(channel.foreign());
     return new SeekResult(
         channel.ledger().ackFloor(),
         offset,
         channel.readableTo(),
-        effect.replayed() - gaps.within(offset, read).offsetCount(),
+        Math.max(0, effect.replayed() - notForIt.within(offset, read).offsetCount()),
         effect.skipped() - notForIt.within(read, offset).offsetCount(),
         effect.dropped());
   }

@@ -13,6 +13,7 @@ import io.herald.broker.request.SeekResult;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.text.GoDuration;
 import io.herald.config.ChannelSettings;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
@@ -109,8 +110,8 @@ public record PreviewReplay(Optional<ChannelName> channel, List<Destination> des
     if (settings.unwanted() == ChannelSettings.Unwanted.FINISH) {
       warnings.add("the channel has unwanted=finish, so it delivers only what the filters match");
     }
-    long removed =
-        extent.compactedAway(expiredTo, channel.ledger().readOffset(), channel.restores());
+    OffsetRanges ignored = channel.restores().gaps().union(channel.foreign());
+    long removed = extent.compactedAway(expiredTo, channel.ledger().readOffset(), ignored);
     return new Undelivered(replayed - replayed(channel, expiredTo) + removed, warnings);
   }
 

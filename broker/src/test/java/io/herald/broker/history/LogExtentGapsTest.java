@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
-import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentTimes;
 import java.util.List;
@@ -31,9 +30,11 @@ class LogExtentGapsTest {
 
   @Test
   void compactionLeavesGapsInAndBetweenSegments() {
-    var restored = new Restores(1, OffsetRanges.of(1100, 9000));
+    var restored = OffsetRanges.of(1100, 9000);
     assertThat(extent.compactedAway(0, 9002, restored)).isEqualTo(997 + 90);
     assertThat(extent.compactedAway(1000, 1010, restored)).isZero();
+    OffsetRanges foreign = OffsetRanges.of(0, 900, 1000, 1050, 9000, 9002);
+    assertThat(extent.compactedAway(0, 9002, restored.union(foreign))).isEqualTo(97 + 50);
     assertThat(List.of(999L, 1010L)).allMatch(extent::isInGap);
     assertThat(List.of(-1L, 1000L, 9001L)).noneMatch(extent::isInGap);
   }

@@ -3,6 +3,7 @@ package io.herald.broker.history;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -59,16 +60,16 @@ class LogExtentTest {
     LogExtent extent = new LogExtent(segments);
     assertThat(extent.bytes()).isEqualTo(total);
     for (var each : bytesBefore.entrySet()) {
-      assertThat((double) extent.bytesFrom(each.getKey()))
+      assertThat((double) extent.bytesOf(OffsetRanges.of(each.getKey(), Long.MAX_VALUE)))
           .as("behind %d, seed %d", each.getKey(), seed)
           .isCloseTo((double) (total - each.getValue()), within(ENTRY_BYTES_MAX));
     }
     for (Segment segment : segments) { // exact where a segment begins
-      assertThat(extent.bytesFrom(segment.baseOffset()))
+      assertThat(extent.bytesOf(OffsetRanges.of(segment.baseOffset(), Long.MAX_VALUE)))
           .isEqualTo(total - bytesBefore.get(segment.baseOffset()));
     }
-    assertThat(extent.bytesFrom(0)).isEqualTo(total);
-    assertThat(extent.bytesFrom(offset + 5)).isZero();
+    assertThat(extent.bytesOf(OffsetRanges.of(0, Long.MAX_VALUE))).isEqualTo(total);
+    assertThat(extent.bytesOf(OffsetRanges.of(offset + 5, Long.MAX_VALUE))).isZero();
   }
 
   private static MessagesAppended appended(long offset, int count, int size) {

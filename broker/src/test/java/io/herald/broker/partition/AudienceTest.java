@@ -6,8 +6,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.inspect.CheckConsistency;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
+import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.inspect.DescribePartition.ChannelLag;
+import io.herald.broker.inspect.DescribePartition.PartitionContents;
+import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.SeekResult;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.PublishMetadata;
@@ -15,11 +23,15 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages that are for one channel only. */
 class AudienceTest {
@@ -94,6 +106,96 @@ class AudienceTest {
     assertThat(List.of(c.next().body(), c.next().body())).containsExactly("one", "two");
   }
 
+  /** The backlogs are in sealed segments and in the open one, which nothing has snapshotted. */
+  @ParameterizedTest
+  @ValueSource(strings = {"--store=embedded", "--store=cassandra"})
+  void otherChannelsNeitherCountNorReadThemAfterACrash(String store) {
+    Limits limits = new Limits(7 << 20, 1, Duration.ofDays(1), 0);
+    world = PartitionWorld.embedded(directory, "orders", limits, store);
+    world.start(false, "c", "other");
+    for (String live : List.of("one", "two")) {
+      world.publish(live);
+      for (int n = 0; n < 50; n++) {
+        publishForC(Collections.nCopies(10, "x".repeat(20_000)).toArray(String[]::new));
+      }
+    }
+    world.close();
+
+    world = PartitionWorld.embedded(directory, "orders", limits, store);
+    AtomicInteger batchesRead = new AtomicInteger();
+    world.isLost = offset -> batchesRead.incrementAndGet() < 0;
+    world.start(false, "c", "other");
+    assertThat(lag("c").lagMessages()).isEqualTo(1002);
+    assertThat(List.of(lag("other").depth(), lag("other").lagMessages())).containsOnly(2L);
+    assertThat(lag("other").lagBytes()).isLessThan(100_000);
+    assertCounts("other", 0, 1000, 2);
+
+    batchesRead.set(0);
+    world.publish("three");
+    TestConsumer other = world.subscribe("other", NEVER_MILLIS).ready(10);
+    assertThat(other.consume(3)).containsExactly("one", "two", "three");
+    assertThat(batchesRead).hasValueLessThan(50);
+
+    Await.until("all are finished", () -> lag("other").lagMessages(), seen -> seen == 0);
+    var start =
+        new MoveChannel.Destination(0, contents().firstOffset(), MoveChannel.Direction.BACKWARD);
+    var rewind = new MoveChannel(new ChannelName("other"), start, DiscardPolicy.REJECT);
+    PartitionRequest request = (access, replyTo) -> access.seek(rewind, replyTo);
+    assertThat(((SeekResult) ((PartitionReply.Answered) world.ask(request)).answer()).replayed())
+        .isEqualTo(3);
+    assertThat(other.consume(3)).containsExactly("one", "two", "three");
+  }
+
+  @Test
+  void aPausedTopicHoldsThemOnlyForTheirChannel() {
+    world = PartitionWorld.embedded(directory, "orders", NARROW);
+    world.start(true, "c", "other");
+    publishForC("one", "two");
+    assertThat(lag("c").lagMessages()).isEqualTo(2);
+    assertThat(List.of(lag("other").lagMessages(), lag("other").lagBytes())).containsOnly(0L);
+    assertThat(lag("other").oldestUnfinishedAgeMs()).isEmpty();
+  }
+
+  @Test
+  void aChannelWithoutConsumersDoesNotRetainThem() {
+    start(new Limits(4_000, 1, Duration.ZERO, 0));
+    long first = contents().firstOffset();
+    for (int n = 0; n < 10; n++) {
+      publishForC("x".repeat(1000));
+    }
+    world.subscribe("c", NEVER_MILLIS).ready(10).consume(10);
+    Await.until("they are deleted", () -> contents().firstOffset(), seen -> seen > first);
+  }
+
+  /** The offset of a failed write is used again, and an unconfirmed write may be stored. */
+  @Test
+  void onlyStoredBatchesAreSkipped() {
+    start(NARROW);
+    world.failNextWrite();
+    world.append(0, List.of("failed"), FOR_C);
+    world.publisher.receiveMessage(PartitionWorld.TIMEOUT);
+    world.publish("one");
+    world.loseNextAnswer();
+    world.append(0, List.of("unconfirmed"), FOR_C);
+    world.publisher.receiveMessage(PartitionWorld.TIMEOUT);
+    world.publish("two");
+    assertThat(List.of(lag("c").depth(), lag("other").depth())).containsExactly(3L, 2L);
+    assertThat(world.subscribe("other", NEVER_MILLIS).ready(10).consume(2))
+        .containsExactly("one", "two");
+  }
+
+  private PartitionContents contents() {
+    PartitionReply reply = world.ask(new DescribePartition());
+    return ((PartitionDescription) ((PartitionReply.Answered) reply).answer()).contents();
+  }
+
+  private ChannelLag lag(String channel) {
+    return contents().channels().stream()
+        .filter(each -> each.channel().value().equals(channel))
+        .findFirst()
+        .orElseThrow();
+  }
+
   @Test
   void otherChannelsCountThemAsSkippedEvenAfterARestart() {
     start(Limits.WIDE);
@@ -137,7 +239,7 @@ class AudienceTest {
 
   private static boolean isHalf(ChannelMessageCounts other, ChannelMessageCounts c) {
     return other.cursor() == ChannelMessageCounts.Cursor.CURRENT
-        && other.dropped() == other.skipped()
+        && other.skipped() == 300
         && other.dropped() == c.dropped() / 2;
   }
 

@@ -8,6 +8,7 @@ import io.herald.broker.partition.SegmentPlanner.Cursors;
 import io.herald.broker.partition.SegmentPlanner.Log;
 import io.herald.broker.partition.SegmentPlanner.Plan;
 import io.herald.broker.partition.SegmentPlanner.Rules;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
@@ -35,12 +36,14 @@ final class Plans {
         Restores.NONE,
         0,
         false,
-        Map.of());
+        Map.of(),
+        Audiences.NONE);
   }
 
   static Log log(ManifestState manifest, long tail, long openBytes, long now, long copyBytesMax) {
     var open =
-        new SegmentState(tail, openBytes, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, now, now, 0);
+        new SegmentState(
+            tail, openBytes, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, now, now, 0, Audiences.NONE);
     var ages = new SegmentAges(manifest, open, 0, now, age -> true);
     return new Log(manifest, tail, ages, false, each -> false, Segment::bytes, copyBytesMax);
   }

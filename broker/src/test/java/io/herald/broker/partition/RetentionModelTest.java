@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
 import io.herald.persistence.partition.ManifestEvent.PartitionCreated;
 import io.herald.persistence.partition.ManifestEvent.SegmentDeleted;
@@ -137,7 +138,7 @@ class RetentionModelTest {
     long next = manifest.nextSegment();
     manifest =
         manifest
-            .apply(new SegmentSealed(tail, openBytes, now, 0, OffsetIndex.EMPTY))
+            .apply(new SegmentSealed(tail, openBytes, now, 0, OffsetIndex.EMPTY, Audiences.NONE))
             .apply(new SegmentOpened(next, tail));
     openBytes = 0;
   }

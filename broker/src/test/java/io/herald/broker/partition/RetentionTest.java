@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.history.Retention;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -32,7 +33,8 @@ class RetentionTest {
           Restores.NONE,
           0,
           false,
-          Map.of());
+          Map.of(),
+          Audiences.NONE);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

@@ -14,6 +14,7 @@ import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Plan;
 import io.herald.broker.partition.SegmentPlanner.Usage;
 import io.herald.persistence.partition.ArchivedCopy;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
@@ -283,7 +284,9 @@ class SegmentPlannerTest {
       }
       if (plan.seals()) {
         long next = manifest.nextSegment();
-        apply(new ManifestEvent.SegmentSealed(tail, openBytes(), 10, 0, OffsetIndex.EMPTY));
+        apply(
+            new ManifestEvent.SegmentSealed(
+                tail, openBytes(), 10, 0, OffsetIndex.EMPTY, Audiences.NONE));
         apply(new ManifestEvent.SegmentOpened(next, tail));
       }
       if (plan.compact().isPresent()) {

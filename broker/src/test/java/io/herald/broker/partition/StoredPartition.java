@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.RecordSerializer;
+import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -105,7 +106,8 @@ final class StoredPartition {
     long end = tail();
     KeyLog keys = keys(nowMillis);
     long bytes = segment.bytes();
-    persist(new ManifestEvent.SegmentSealed(end, bytes, nowMillis, 0, segment.index()));
+    persist(
+        new ManifestEvent.SegmentSealed(end, bytes, nowMillis, 0, segment.index(), Audiences.NONE));
     persist(new ManifestEvent.SegmentOpened(manifest.nextSegment(), end));
     persist(new ManifestEvent.PublishKeysKept(keys));
     newSegment();

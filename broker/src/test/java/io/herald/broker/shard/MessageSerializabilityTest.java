@@ -47,6 +47,7 @@ class MessageSerializabilityTest {
           "ChannelProtocol$Close",
           "ChannelProtocol$CloseIfUnused",
           "ChannelProtocol$Drop",
+          "ChannelProtocol$Foreign",
           "ChannelProtocol$Lost",
           "ChannelProtocol$Move",
           "ChannelProtocol$ReadableTo",

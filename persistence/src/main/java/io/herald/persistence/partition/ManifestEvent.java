@@ -22,7 +22,12 @@ public sealed interface ManifestEvent {
    * The open segment ends at {@code endOffset} and never changes again; see {@link SegmentTimes}.
    */
   record SegmentSealed(
-      long endOffset, long bytes, long writtenMillis, long lastDueMillis, OffsetIndex index)
+      long endOffset,
+      long bytes,
+      long writtenMillis,
+      long lastDueMillis,
+      OffsetIndex index,
+      Audiences audiences)
       implements ManifestEvent {}
 
   /** Replaces the stored deduplication keys with the unexpired keys of all sealed segments. */

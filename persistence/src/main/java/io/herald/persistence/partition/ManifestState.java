@@ -39,6 +39,7 @@ import java.util.function.UnaryOperator;
  * @param revision the topic revision at which a channel was last opened or closed; 0 if unknown
  * @param isUncompressed whether the topic has {@code compression=none}
  * @param closed the start offsets of deleted channels whose cursors may still be in the store
+ * @param audiences the messages in sealed segments that are for a single channel
  */
 public record ManifestState(
     long firstOffset,
@@ -52,7 +53,8 @@ public record ManifestState(
     Restores restores,
     long revision,
     boolean isUncompressed,
-    Map<ChannelName, Long> closed) {
+    Map<ChannelName, Long> closed,
+    Audiences audiences) {
 
   public static final ManifestState EMPTY =
       new ManifestState(
@@ -67,7 +69,8 @@ public record ManifestState(
           Restores.NONE,
           0,
           false,
-          Map.of());
+          Map.of(),
+          Audiences.NONE);
 
   /**
    * Only this many of the newest segments keep their full offset index, which takes 4 KiB of heap
@@ -179,7 +182,9 @@ public record ManifestState(
       return withSegments(more);
     }
     if (event instanceof SegmentSealed sealed) {
-      return withSegments(sealed(sealed)).with(next -> next.everSealedBytes += sealed.bytes());
+      return withSegments(sealed(sealed))
+          .with(next -> next.everSealedBytes += sealed.bytes())
+          .with(next -> next.audiences = audiences.and(sealed.audiences()));
     }
     if (event instanceof SegmentDeleted deleted) {
       return withSegments(without(segments, deleted), without(replaced, deleted));
@@ -338,6 +343,8 @@ public record ManifestState(
         next -> {
           next.segments = List.copyOf(changed);
           next.replaced = List.copyOf(gone);
+          next.audiences =
+              changed.isEmpty() ? audiences : audiences.from(changed.get(0).baseOffset());
         });
   }
 
@@ -366,7 +373,8 @@ public record ManifestState(
         next.restores,
         next.revision,
         next.isUncompressed,
-        next.closed);
+        next.closed,
+        next.audiences);
   }
 
   /** A mutable copy of this state, from which the next state is built. */
@@ -383,5 +391,6 @@ public record ManifestState(
     long revision = revision();
     boolean isUncompressed = isUncompressed();
     Map<ChannelName, Long> closed = closed();
+    Audiences audiences = audiences();
   }
 }

@@ -39,6 +39,7 @@ import java.util.TreeMap;
  *     milliseconds, and 0 if there is no such message
  * @param lastMillis the latest publish time of its messages
  * @param lastDueMillis the latest due time of its deferred messages
+ * @param audiences its messages that are for a single channel
  */
 public record SegmentState(
     long nextOffset,
@@ -50,10 +51,11 @@ public record SegmentState(
     KeyLog keys,
     long firstMillis,
     long lastMillis,
-    long lastDueMillis) {
+    long lastDueMillis,
+    Audiences audiences) {
 
   public static final SegmentState EMPTY =
-      new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, 0, 0, 0);
+      new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, 0, 0, 0, Audiences.NONE);
 
   /** The number of frame bytes between index entries. */
   private static final long INDEX_BYTES = 256 * 1024;
@@ -78,7 +80,8 @@ public record SegmentState(
         batch.metadata().keys().isEmpty() ? keys : keys.with(batch),
         isFirst ? published : firstMillis,
         Math.max(lastMillis, published),
-        Math.max(lastDueMillis, batch.deferrals().latestDueMillis()));
+        Math.max(lastDueMillis, batch.deferrals().latestDueMillis()),
+        audiences.with(batch));
   }
 
   /** A copy of this state without the deduplication keys of messages below {@code offset}. */
@@ -93,7 +96,8 @@ public record SegmentState(
         keys.from(offset),
         firstMillis,
         lastMillis,
-        lastDueMillis);
+        lastDueMillis,
+        audiences);
   }
 
   /** Whether to store a snapshot of this state, whose newest batch is {@code last}. */

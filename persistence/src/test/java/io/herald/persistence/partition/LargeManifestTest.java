@@ -36,7 +36,9 @@ class LargeManifestTest {
       manifest =
           manifest
               .apply(new SegmentOpened(number, base))
-              .apply(new SegmentSealed(end, 64 << 20, 1_800_000_000_000L + number, 0, index))
+              .apply(
+                  new SegmentSealed(
+                      end, 64 << 20, 1_800_000_000_000L + number, 0, index, Audiences.NONE))
               .apply(
                   new ManifestEvent.SegmentArchived(
                       number,

@@ -43,7 +43,13 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("SegmentOpened", new SegmentOpened(3, BASE)),
         Map.entry(
             "SegmentSealed",
-            new SegmentSealed(BASE + 2500, 300_000, 1_800_000_000_000L, 1_800_000_060_000L, INDEX)),
+            new SegmentSealed(
+                BASE + 2500,
+                300_000,
+                1_800_000_000_000L,
+                1_800_000_060_000L,
+                INDEX,
+                Audiences.NONE)),
         Map.entry(
             "SegmentArchived",
             new ManifestEvent.SegmentArchived(3, BASE, new ArchivedCopy(5, 9, 40_000, false, 0))),
@@ -95,7 +101,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 Restores.NONE,
                 0,
                 false,
-                Map.of())),
+                Map.of(),
+                Audiences.NONE)),
         Map.entry(
             "SegmentState",
             new SegmentState(
@@ -108,7 +115,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 KEYS,
                 1_799_999_000_000L,
                 1_800_000_000_000L,
-                1_800_000_060_000L)));
+                1_800_000_060_000L,
+                Audiences.NONE)));
   }
 
   ManifestRecordsTest() {

@@ -36,9 +36,9 @@ class ManifestStateTest {
     return after(
         new PartitionCreated(100),
         new SegmentOpened(1, 100),
-        new SegmentSealed(200, 1000, 7, 0, OffsetIndex.EMPTY),
+        new SegmentSealed(200, 1000, 7, 0, OffsetIndex.EMPTY, Audiences.NONE),
         new SegmentOpened(2, 200),
-        new SegmentSealed(300, 500, 8, 0, OffsetIndex.EMPTY),
+        new SegmentSealed(300, 500, 8, 0, OffsetIndex.EMPTY, Audiences.NONE),
         new SegmentOpened(3, 300));
   }
 
@@ -65,7 +65,8 @@ class ManifestStateTest {
     assertThat(state.openSegment().number()).isEqualTo(3);
     assertThat(state.nextSegment()).isEqualTo(4);
     assertThat(state.sealedBytes()).isEqualTo(1500);
-    ManifestState sealed = state.apply(new SegmentSealed(400, 1, 9, 0, OffsetIndex.EMPTY));
+    ManifestState sealed =
+        state.apply(new SegmentSealed(400, 1, 9, 0, OffsetIndex.EMPTY, Audiences.NONE));
     assertThat(sealed.openSegment()).isNull();
     assertThat(state.openSegment()).as("states never change").isNotNull();
   }
