@@ -24,7 +24,7 @@ final class CommandHelp {
           "Run: start status cluster config",
           "Messages: publish tail search trace dead-letters redrive message",
           "Topics and channels: topic channel stat connection",
-          "Data: pipe pubsub backup restore verify");
+          "Data: pipe pubsub backup restore import verify");
 
   private CommandHelp() {}
 

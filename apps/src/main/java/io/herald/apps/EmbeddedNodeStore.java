@@ -5,6 +5,7 @@ import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import akka.persistence.query.PersistenceQuery;
 import io.herald.broker.BrokerStore;
+import io.herald.broker.imports.ImportService.Disk;
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
@@ -115,6 +116,26 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public Optional<String> uniqueName() {
     return Optional.of(uniqueName);
+  }
+
+  @Override
+  public List<Disk> disks() {
+    DiskSpace disk = DiskSpace.of(directory.path());
+    long available = NodeStore.availableBytes(settings, disk.freeBytes(), disk.totalBytes());
+    return List.of(new Disk("the disk of " + directory.path(), Optional.of(available), 0));
+  }
+
+  @Override
+  public CompletionStage<Done> sync() {
+    return store
+        .makeDurable()
+        .thenApply(
+            health -> {
+              if (!health.isHealthy()) {
+                throw BrokerException.notStored(health.reason());
+              }
+              return Done.getInstance();
+            });
   }
 
   @Override

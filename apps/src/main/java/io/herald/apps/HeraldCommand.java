@@ -7,6 +7,7 @@ import io.herald.apps.admin.ClusterRecoverCommand;
 import io.herald.apps.admin.Confirmation;
 import io.herald.apps.admin.ConnectionCommand;
 import io.herald.apps.admin.DeadLettersCommand;
+import io.herald.apps.admin.ImportCommand;
 import io.herald.apps.admin.MessageCommand;
 import io.herald.apps.admin.NodeException;
 import io.herald.apps.admin.NsqStatCommand;
@@ -352,6 +353,7 @@ final class HeraldCommand implements Runnable {
     boolean isFullHelp = words.contains(FULL_HELP);
     commands.add("verify", VerifyCommand.class, () -> helpful(new VerifyCommand(out, err)));
     commands.add("backup", BackupCommand.class, () -> remoteCommand(new BackupCommand(out, err)));
+    commands.add("import", ImportCommand.class, () -> remoteCommand(new ImportCommand(out, err)));
     commands.add(
         "restore", RestoreCommand.class, () -> helpful(new RestoreCommand(System.in, err)));
     commands.add(

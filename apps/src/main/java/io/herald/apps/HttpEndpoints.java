@@ -16,6 +16,7 @@ import io.herald.http.LookupRoutes;
 import io.herald.http.NodeInfo;
 import io.herald.http.NodeStatus;
 import io.herald.http.NsqdRoutes;
+import io.herald.http.ProbeRoutes;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.FastPath;
@@ -31,7 +32,9 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -54,6 +57,7 @@ final class HttpEndpoints {
   private final HttpGate gate;
   private final Supplier<ClientTls> withoutCertificate;
   private HttpRuntime runtime;
+  private HttpServer server;
   private HttpSite nsqd;
   private HttpListener http;
   private HttpListener https;
@@ -84,8 +88,7 @@ final class HttpEndpoints {
       Supplier<ProducerInfo> self,
       NodeStatus status)
       throws Exception {
-    runtime = HttpRuntime.of(system);
-    HttpServer server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
+    startServer(broker);
     NsqdRoutes own =
         new NsqdRoutes(runtime, gate, broker, registry, lookupds, loaded, node, status);
     HttpGate lookupGate = lookupGate(registry);
@@ -109,17 +112,50 @@ final class HttpEndpoints {
     nsqd = AllNodes.besides(withLookup(own, lookups), site, topic -> runsElsewhere(broker, topic));
     Optional<Endpoint> httpsAddress = settings.http().httpsAddress();
     if (HttpPort.NSQD_TLS.requirements(settings).isOpen() && httpsAddress.isPresent()) {
-      https = open(server, HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
+      https = open(HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
     }
     boolean isRejected = HttpPort.NSQD.requirements(settings).scheme() == Scheme.HTTPS_ELSEWHERE;
     HttpSite plain =
         isRejected ? withLookup(requiringTls(own::routes), requiringTls(nsqlookupd)) : nsqd;
-    http = open(server, HttpPort.NSQD, settings.http().httpAddress(), plain);
+    http = open(HttpPort.NSQD, settings.http().httpAddress(), plain);
     Optional<Endpoint> lookupAddress = settings.lookup().lookupHttpAddress();
     if (lookupAddress.isPresent()) {
-      lookup = open(server, HttpPort.LOOKUP, lookupAddress.get(), lookups);
+      lookup = open(HttpPort.LOOKUP, lookupAddress.get(), lookups);
     }
-    openConsole(server, request -> site.get().handle(request));
+    openConsole(request -> site.get().handle(request));
+  }
+
+  private void startServer(Broker broker) {
+    if (server == null) {
+      runtime = HttpRuntime.of(system);
+      server = new HttpServer(runtime, settings, broker.stats().connectionCounters());
+    }
+  }
+
+  /**
+   * Serves only the health probes, until the result is closed. All other requests get 503.
+   *
+   * @param reason what the node is doing instead
+   */
+  AutoCloseable bindProbes(Broker broker, NodeStatus status, String reason) throws Exception {
+    startServer(broker);
+    HttpSite probes = new ProbeRoutes(runtime, gate, status, reason);
+    Map<HttpPort, Optional<Endpoint>> addresses =
+        Map.of(
+            HttpPort.NSQD, Optional.of(settings.http().httpAddress()),
+            HttpPort.NSQD_TLS, settings.http().httpsAddress(),
+            HttpPort.LOOKUP, settings.lookup().lookupHttpAddress());
+    List<HttpListener> listeners = new ArrayList<>();
+    for (var each : addresses.entrySet()) {
+      if (each.getValue().isPresent() && each.getKey().requirements(settings).isOpen()) {
+        listeners.add(open(each.getKey(), each.getValue().get(), probes));
+      }
+    }
+    return () -> {
+      for (HttpListener listener : listeners) {
+        Node.await("stopping the health probes", listener.stop(LAST_REQUESTS));
+      }
+    };
   }
 
   private HttpGate lookupGate(LookupRegistry registry) {
@@ -158,8 +194,7 @@ final class HttpEndpoints {
     return settings.store().store().isShared() && !broker.stats().topics().containsKey(topic);
   }
 
-  private HttpListener open(HttpServer server, HttpPort port, Endpoint address, HttpSite site)
-      throws Exception {
+  private HttpListener open(HttpPort port, Endpoint address, HttpSite site) throws Exception {
     Scheme scheme = port.requirements(settings).scheme();
     HttpSite guarded =
         scheme == Scheme.HTTPS_ELSEWHERE ? site : gate.askingAuthServers(site, runtime);
@@ -174,12 +209,12 @@ final class HttpEndpoints {
    * Opens the console port. A failure is not fatal, because the console is optional and nsqadmin
    * may be using the port.
    */
-  private void openConsole(HttpServer server, HttpSite pages) throws Exception {
+  private void openConsole(HttpSite pages) throws Exception {
     Optional<Endpoint> address = settings.console().consoleAddress();
     HttpPort.Requirements required = HttpPort.CONSOLE.requirements(settings);
     if (address.isPresent() && required.isOpen()) {
       try {
-        console = open(server, HttpPort.CONSOLE, address.get(), pages);
+        console = open(HttpPort.CONSOLE, address.get(), pages);
       } catch (IllegalStateException taken) {
         withoutConsole =
             "no console at %s (%s); choose another --console-address, or an empty one"

@@ -1,6 +1,7 @@
 package io.herald.apps;
 
 import akka.Done;
+import io.herald.broker.imports.ImportService;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.node.NodeActors;
 import io.herald.config.Settings;
@@ -36,6 +37,7 @@ record LocalNodeStatus(
     Runnable end,
     Runnable endWhenEmpty,
     Function<Set<String>, InputStream> backups,
+    ImportService.Store store,
     Supplier<Settings> inEffect)
     implements NodeStatus {
 

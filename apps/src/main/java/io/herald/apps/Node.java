@@ -9,12 +9,13 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.remote.RemoteTransportException;
 import com.typesafe.config.Config;
-import io.herald.apps.nsqd.NsqdImport;
+import io.herald.apps.nsqd.StartupImport;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.connection.CallerFileReloader;
 import io.herald.broker.connection.TcpListener;
+import io.herald.broker.imports.ImportService;
 import io.herald.broker.loop.EventLoops;
 import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.TopicListener;
@@ -57,7 +58,6 @@ import io.herald.lookup.tcp.LookupListener;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.replicated.Replicas;
 import io.herald.persistence.topic.TopicSpec;
-import io.herald.protocol.message.VisitedSites;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
@@ -133,6 +133,8 @@ final class Node {
   /** Startup warns if the node's limits allow fewer client connections than this. */
   private static final int CONNECTIONS_EXPECTED = 1000;
 
+  private static final String IMPORTING = "is importing nsqd's files";
+
   private final Settings settings;
   private final CertificateWatch certificates = new CertificateWatch();
   private final Supplier<ClientTls> outgoingTls;
@@ -140,7 +142,7 @@ final class Node {
   private final Optional<ClusterKeys> keys;
   private final Optional<ServerTls> tls;
   private final DataDirectory directory;
-  private final NsqdImport nsqd;
+  private final StartupImport nsqd;
   private final NodeStore store;
   private final EventLoops loops;
   private final ActorSystem<Void> system;
@@ -155,12 +157,13 @@ final class Node {
   private LocalBroker broker;
   private TopicSettingsSync settingsSync;
   private Backlog backlog;
+  private LocalNodeStatus status;
   private TcpListener tcp;
   private Optional<LookupListener.Bound> lookupTcp;
   private Optional<StatsdPush> statsd;
   private volatile boolean isReady;
 
-  private Node(LoadedSettings loaded, PortCheck ports) throws Exception {
+  private Node(LoadedSettings loaded, PortCheck ports, StartupImport nsqd) throws Exception {
     settings = loaded.settings();
     outgoingTls = ClientTls.watched(settings.tls(), certificates);
     authenticator = Authenticator.of(settings, outgoingTls);
@@ -169,13 +172,8 @@ final class Node {
         settings.tls().isEnabled()
             ? Optional.of(ServerTls.start(settings.tls(), certificates))
             : Optional.empty();
+    this.nsqd = nsqd;
     directory = DataDirectory.open(settings.node().dataPath());
-    try {
-      nsqd = NsqdImport.find(loaded, Path.of("").toAbsolutePath());
-    } catch (RuntimeException failure) {
-      directory.close();
-      throw failure;
-    }
     NodeClock.resume(settings.node().clockFile(), LOG::warn);
     store = NodeStore.of(settings, directory, keys);
     loops = EventLoops.of(settings.broker());
@@ -203,11 +201,11 @@ final class Node {
         awaitRegistry();
         openPorts(loaded, ports);
         recoverStore(); // may wait indefinitely for a quorum
-      } else { // recover first, so that an open port means that the node is ready
+      } else { // recover first, so that an open TCP port means that the node is ready
         recoverStore();
         runTopics();
         awaitRegistry();
-        importFromNsqd();
+        importFromNsqd(ports);
         openPorts(loaded, ports);
       }
       serve(serving);
@@ -247,6 +245,7 @@ final class Node {
     settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
     settingsSync.serve(broker);
     backlog = new Backlog(system, broker, cluster::hasSuccessor, shutdown::request);
+    status = newStatus();
   }
 
   private void awaitRegistry() throws Exception {
@@ -257,7 +256,7 @@ final class Node {
   private void openPorts(LoadedSettings loaded, PortCheck reserved) throws Exception {
     reserved.close();
     tcp = listenTcp();
-    http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status());
+    http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status);
     lookupTcp = listenLookupTcp();
     AkkaStartupLog.restorePorts();
     cluster.announce(this::profile); // lets other nodes see the catch-up progress
@@ -271,7 +270,6 @@ final class Node {
     List<TopicName> stored = List.of();
     if (isShared()) {
       runTopics();
-      importFromNsqd();
       stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
       awaitListed(stored);
     }
@@ -359,7 +357,7 @@ final class Node {
             broker.listen(
                 address.listenAddress(),
                 HeraldVersion.NSQ_VERSION,
-                () -> store.uniqueName().map(VisitedSites::idOf).orElse(""),
+                () -> store.siteId().orElse(""),
                 tls,
                 authenticator,
                 AuditLog.auditing(new YouzanCommands(broker))));
@@ -395,8 +393,15 @@ final class Node {
     broker.startBalancing(damper);
   }
 
-  private void importFromNsqd() {
-    nsqd.run(broker, shutdown.unlessEnded(new CompletableFuture<Done>()));
+  private void importFromNsqd(PortCheck reserved) throws Exception {
+    nsqd.run(
+        new ImportService(broker, store, settings.broker().maxMsgSize()),
+        () -> !await("listing the topics", broker.topics()).isEmpty(),
+        shutdown.unlessEnded(new CompletableFuture<Done>()),
+        () -> {
+          reserved.releaseHttpPorts();
+          return http.bindProbes(broker, status, "this node " + IMPORTING);
+        });
   }
 
   /** Announces this node to consumers and other nodes once it can serve. */
@@ -429,9 +434,15 @@ final class Node {
 
   static RunningNode start(LoadedSettings settings, RunningNode.Serving serving) throws Exception {
     try (PortCheck ports = PortCheck.reserve(settings.settings())) {
-      Node node = new Node(settings, ports);
-      node.startUp(settings, serving, ports);
-      return node.running();
+      StartupImport nsqd = StartupImport.find(settings, Path.of("").toAbsolutePath());
+      try {
+        Node node = new Node(settings, ports, nsqd);
+        node.startUp(settings, serving, ports);
+        return node.running();
+      } catch (Exception failure) {
+        nsqd.close();
+        throw failure;
+      }
     }
   }
 
@@ -479,6 +490,7 @@ final class Node {
   private List<String> warnings() {
     List<String> warnings = new ArrayList<>(http.consoleWarnings());
     warnings.addAll(store.warnings());
+    warnings.addAll(nsqd.warnings());
     HeapSize.warning(store instanceof ReplicatedNodeStore).ifPresent(warnings::add);
     int possible = OpenFileLimit.ofThisProcess().connectionsMax();
     if (possible < Math.min(CONNECTIONS_EXPECTED, settings.broker().maxConnections())) {
@@ -519,7 +531,7 @@ final class Node {
   private final class ChannelsElsewhere implements KnownChannels {
     @Override
     public CompletionStage<Listing> of(TopicName topic) {
-      if (nsqd.isImporting(topic)) { // an imported topic gets its channels from nsqd's files
+      if (nsqd.isRunning()) { // an imported topic gets its channels from nsqd's files
         return CompletableFuture.completedFuture(Listing.NONE);
       }
       return settingsSync
@@ -599,11 +611,14 @@ final class Node {
         : Optional.empty();
   }
 
-  private LocalNodeStatus status() {
+  private LocalNodeStatus newStatus() {
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
             "start",
-            () -> isReady ? Optional.empty() : Optional.of("is starting"),
+            () ->
+                isReady
+                    ? Optional.empty()
+                    : Optional.of(nsqd.isRunning() ? IMPORTING : "is starting"),
             "store",
             broker::unavailableReason,
             "replication",
@@ -631,6 +646,7 @@ final class Node {
         shutdown::request,
         backlog::await,
         store::backup,
+        store,
         this::settingsInEffect);
   }
 
@@ -812,7 +828,9 @@ final class Node {
     store.close();
     authenticator.close();
     tls.ifPresent(ServerTls::close);
+    nsqd.eraseIfFailed(directory);
     directory.close();
+    nsqd.close();
   }
 
   /**

@@ -7,6 +7,8 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.broker.capacity.DiskReserve;
+import io.herald.broker.imports.ImportService;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.DataSettings;
@@ -14,6 +16,7 @@ import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.replicated.Replicas;
+import io.herald.protocol.message.VisitedSites;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -25,7 +28,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** The configured store; opened before the ActorSystem and closed after it. */
-interface NodeStore extends AutoCloseable {
+interface NodeStore extends ImportService.Store, AutoCloseable {
   /** Opens the configured store; exceptions have a one-line message for the operator. */
   static NodeStore of(Settings settings, DataDirectory directory, Optional<ClusterKeys> keys)
       throws Exception {
@@ -79,6 +82,17 @@ interface NodeStore extends AutoCloseable {
    * Empty until this node has joined its cluster. Available after {@link #open}; does not block.
    */
   Optional<String> uniqueName();
+
+  @Override
+  default Optional<String> siteId() {
+    return uniqueName().map(VisitedSites::idOf);
+  }
+
+  /** The free space above the reserve of a disk, in bytes. */
+  static long availableBytes(Settings settings, long freeBytes, long totalBytes) {
+    return Math.max(
+        0, freeBytes - DiskReserve.bytesOn(totalBytes, settings.store().minFreeSpace()));
+  }
 
   default Duration recoveryLimit() {
     return Node.START_DEADLINE;

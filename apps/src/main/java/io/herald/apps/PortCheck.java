@@ -79,8 +79,20 @@ final class PortCheck implements AutoCloseable {
           .ifPresent(https -> bind(clientPorts, "--https-address", https));
     }
     LookupSettings lookup = settings.lookup();
-    lookup.lookupTcpAddress().ifPresent(tcp -> bind(clientPorts, "--lookup-tcp-address", tcp));
-    lookup.lookupHttpAddress().ifPresent(http -> bind(clientPorts, "--lookup-http-address", http));
+    try {
+      lookup.lookupTcpAddress().ifPresent(tcp -> bind(clientPorts, "--lookup-tcp-address", tcp));
+      lookup
+          .lookupHttpAddress()
+          .ifPresent(http -> bind(clientPorts, "--lookup-http-address", http));
+    } catch (IllegalStateException taken) {
+      if (lookup.lookupdTcpAddress().isEmpty() || taken.getCause() == null) {
+        throw taken;
+      }
+      throw new IllegalStateException(
+          StartCommand.cause(taken)
+              + ". If nsqlookupd runs on this machine, close Herald's own lookup ports with"
+              + " --lookup-tcp-address= --lookup-http-address=, or run Herald as nsqd");
+    }
   }
 
   private void bindClusterPorts(Settings settings) {
@@ -162,6 +174,14 @@ final class PortCheck implements AutoCloseable {
   /** Releases the cluster ports, whose listeners start before those of the client ports. */
   void releaseClusterPorts() {
     release(clusterPorts);
+  }
+
+  /** Releases the ports that serve the health probes. */
+  void releaseHttpPorts() {
+    List<Reserved> http =
+        clientPorts.stream().filter(port -> port.flag().contains("http")).toList();
+    clientPorts.removeAll(http);
+    release(new ArrayList<>(http));
   }
 
   @Override

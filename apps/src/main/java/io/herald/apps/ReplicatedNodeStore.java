@@ -7,7 +7,10 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.apps.admin.StandaloneRecovery;
 import io.herald.broker.BrokerStore;
+import io.herald.broker.imports.ImportService.Disk;
+import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.TransferDamper;
+import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.common.file.FileStatus;
 import io.herald.config.BrokerSettings;
@@ -42,6 +45,9 @@ import org.slf4j.LoggerFactory;
 /** The replicated store: embedded stores kept in sync by Raft, with three replicas of all data. */
 final class ReplicatedNodeStore implements NodeStore {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicatedNodeStore.class);
+
+  /** Four replicas, whose Raft logs grow to twice {@link ReplicaSettings#keptLogBytes}. */
+  private static final int KEPT_LOGS_PER_NODE = 8;
 
   /** Space reserved in an event for data other than messages and keys, such as a segment index. */
   private static final int EVENT_OVERHEAD_BYTES = 256 << 10;
@@ -107,9 +113,13 @@ final class ReplicatedNodeStore implements NodeStore {
         COOLDOWN,
         cluster.clusterRejoin(),
         changeBytesMax(settings.broker()),
-        Math.min(LOG_BYTES, DiskSpace.of(directory).totalBytes() / LOGS_PER_DISK),
+        keptLogBytes(DiskSpace.of(directory).totalBytes()),
         settings.store().catchUpRate(),
         Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::rejected)));
+  }
+
+  private static long keptLogBytes(long diskBytes) {
+    return Math.min(LOG_BYTES, diskBytes / LOGS_PER_DISK);
   }
 
   /** The node's zone, prefixed with its region, because zone names can repeat across regions. */
@@ -177,6 +187,27 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public Optional<String> uniqueName() {
     return replicas.clusterId();
+  }
+
+  /** Replicas move, so any node may receive all of an import. */
+  @Override
+  public List<Disk> disks() {
+    List<ClusterLayout.Node> nodes = replicas.layout().nodes();
+    if (nodes.isEmpty()) {
+      throw new BrokerException(BrokerException.Reason.NOT_AVAILABLE, "the cluster is starting");
+    }
+    return nodes.stream()
+        .filter(node -> node.state() == ClusterLayout.NodeState.ACTIVE)
+        .map(this::diskOf)
+        .toList();
+  }
+
+  private Disk diskOf(ClusterLayout.Node node) {
+    long available = NodeStore.availableBytes(settings, node.freeBytes(), node.totalBytes());
+    return new Disk(
+        "node " + node.address(),
+        Optional.of(available).filter(any -> node.responsive() && node.totalBytes() > 0),
+        KEPT_LOGS_PER_NODE * keptLogBytes(node.totalBytes()));
   }
 
   @Override

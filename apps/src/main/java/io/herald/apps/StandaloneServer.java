@@ -135,6 +135,7 @@ final class StandaloneServer {
         topics -> {
           throw new IllegalStateException("this node stores nothing");
         },
+        Optional::empty,
         () -> settings);
   }
 

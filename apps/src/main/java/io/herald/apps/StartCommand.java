@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.apps.nsqd.ImportConflict;
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.LogQueue;
 import io.herald.common.text.Printable;
@@ -122,6 +123,9 @@ final class StartCommand implements Callable<Integer> {
       LoggerFactory.getLogger(StartCommand.class).debug("Start failed", failure);
       LogQueue.finish(); // flush, so that the reason is the last line
       print(err, List.of("herald: cannot start: " + cause(failure)));
+      if (failure instanceof ImportConflict conflict) {
+        print(err, conflict.choices());
+      }
       return FAILED;
     }
     return serve(server, signals);

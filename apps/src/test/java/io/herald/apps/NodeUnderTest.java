@@ -134,6 +134,11 @@ final class NodeUnderTest {
 
   /** The output of a command, which must succeed. */
   String herald(String... arguments) {
+    return herald(arguments[0].equals("status") ? List.of(0, 4) : List.of(0), arguments);
+  }
+
+  /** The output of a command, which must end with one of these exit codes. */
+  String herald(List<Integer> exitCodes, String... arguments) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     String[] all =
         Stream.concat(Stream.of(arguments), Stream.of("--server=" + node.http()))
@@ -147,8 +152,7 @@ final class NodeUnderTest {
             print,
             print,
             all);
-    int withWarnings = arguments[0].equals("status") ? 4 : 0;
-    assertThat(status).as(out.toString(UTF_8)).isIn(0, withWarnings);
+    assertThat(status).as(out.toString(UTF_8)).isIn(exitCodes);
     return out.toString(UTF_8);
   }
 

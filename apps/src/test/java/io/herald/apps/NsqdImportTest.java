@@ -4,17 +4,30 @@ import static io.herald.apps.nsqd.NsqdFixtures.bodies;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.nsqd.ImportConflict;
 import io.herald.apps.nsqd.NsqdFixtures;
-import io.herald.apps.nsqd.NsqdImport;
+import io.herald.apps.nsqd.StartupImport;
+import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Restore;
+import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
+import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,14 +35,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node on the data path of an nsqd that has stopped. */
+/** The files of a stopped nsqd, imported by a starting node and by the command. */
 class NsqdImportTest {
   private static final String END = "end";
+  private static final String AS_IN_NSQD =
+      "{logs=7, orders=0, orders:audit=30 paused, orders:billing=15, orders:idle=0,"
+          + " orders:mail=12, payments=6 paused, payments:bank=3, unused=0}";
 
   @TempDir Path data;
   private NodeUnderTest node;
@@ -46,19 +65,16 @@ class NsqdImportTest {
   void everyChannelGetsExactlyItsMessages() throws Exception {
     NsqdFixtures.install("first", data);
     Map<String, String> files = NsqdFixtures.contents(data);
-    try (CapturedLog log = CapturedLog.of(NsqdImport.class)) {
+    try (CapturedLog log = CapturedLog.of(StartupImport.class)) {
       node = new NodeUnderTest(data);
       assertThat(log.lines())
           .contains(
-              "channel billing of topic orders: imported 15 messages from nsqd",
-              "topic payments: imported 6 messages that no channel had received from nsqd, where it was paused");
+              "channel billing of topic orders: imported 15 messages",
+              "topic payments: imported 6 messages that no channel had received");
     }
-    String asInNsqd =
-        "{logs=7, orders=0, orders:audit=30 paused, orders:billing=15, orders:idle=0,"
-            + " orders:mail=12, payments=6 paused, payments:bank=3, unused=0}";
-    assertThat(depths()).hasToString(asInNsqd);
+    assertThat(depths()).hasToString(AS_IN_NSQD);
     node.restart();
-    assertThat(depths()).hasToString(asInNsqd);
+    assertThat(depths()).hasToString(AS_IN_NSQD);
     assertThat(node.counts("orders", "mail")).isNotNull();
 
     node.post("/channel/unpause?topic=orders&channel=audit");
@@ -76,51 +92,97 @@ class NsqdImportTest {
 
   @Test
   @Tag("long")
-  void laterStartsImportOnlyWhatNsqdHasAdded() throws Exception {
+  void aSecondSwitchIsRefusedAndEachChoiceWorks() throws Exception {
     NsqdFixtures.install("first", data);
     node = new NodeUnderTest(data);
     node.post("/topic/delete?topic=payments");
-    node.post("/topic/delete?topic=unused");
-    node.post("/topic/empty?topic=logs");
-    node.post("/topic/empty?topic=orders");
-    node.post("/channel/unpause?topic=orders&channel=audit");
     node.stop();
-    NsqdFixtures.install("second", data);
+    NsqdFixtures.install("first", data); // copying them changes nothing
     var unused = node.startAgain();
-    assertThat(depths().keySet()).noneMatch(name -> name.matches("payments.*|unused"));
-    for (String channel : List.of("audit", "billing", "idle", "mail")) {
-      assertReceives("orders", channel, bodies("orders", 31, 33));
-    }
-    assertReceives("logs", "late", bodies("logs", 11, 19));
+    assertThat(depths()).containsKey("logs").doesNotContainKey("payments");
+    node.stop();
+
+    NsqdFixtures.install("second", data);
+    shell(refusal("have changed since they were imported").get(2));
+    unused = node.startAgain();
+    assertThat(depths()).as("nsqd's state").containsKey("payments");
+    node.post("/topic/delete?topic=payments");
+    node.stop();
+
+    Files.delete(data.resolve("herald-import"));
+    List<String> choices = refusal("already has topics");
+    shell(choices.get(4));
+    unused = node.startAgain();
+    assertThat(depths()).as("Herald's state").containsKey("logs").doesNotContainKey("payments");
+    node.herald(choices.get(6).strip().replaceFirst("herald ", "").split(" ", -1));
+    assertThat(depths()).as("both").containsKey("payments");
   }
 
   @Test
   @Tag("long")
-  void aRestoredNodeDoesNotImportWhatItsBackupAlreadyHas(@TempDir Path other) throws Exception {
+  void anEmptiedOrRestoredStoreDoesNotImportAgain(@TempDir Path other) throws Exception {
     NsqdFixtures.install("first", data);
     node = new NodeUnderTest(data);
-    node.post("/topic/delete?topic=payments");
     node.herald("backup", other.resolve("backup").toString());
     node.stop();
-    Path restored = other.resolve("restored");
+    emptyStore();
+    assertThat(refusal("imported into another store")).anyMatch(line -> line.contains("rm -f"));
+    emptyStore();
     try (InputStream backup = Files.newInputStream(other.resolve("backup"))) {
-      Restore.run(backup, restored, (bytes, total) -> {});
+      Restore.run(backup, other.resolve("restored"), (bytes, total) -> {});
     }
-    NsqdFixtures.install("first", restored);
-
-    node = new NodeUnderTest(restored);
-
-    assertThat(depths()).containsKey("orders:mail").doesNotContainKey("payments");
+    shell("mv %s/restored/* %s".formatted(other, data));
+    assertThat(refusal("imported into another store")).anyMatch(line -> line.contains("mv "));
   }
 
-  /** The state after a kill: the store has the last batch, but its line in the log is torn. */
+  private void emptyStore() throws IOException {
+    for (String name : DataDirectory.NAMES) {
+      PrivateDirectory.delete(data.resolve(name));
+    }
+  }
+
+  private List<String> refusal(String problem) {
+    ImportConflict conflict = catchThrowableOfType(ImportConflict.class, node::startAgain);
+    assertThat(conflict).hasMessageContaining(problem);
+    return conflict.choices();
+  }
+
+  private static void shell(String command) throws IOException {
+    Process shell = new ProcessBuilder("sh", "-c", command).start();
+    assertThat(Await.exitCode(shell, NodeUnderTest.TIMEOUT)).as(command).isZero();
+  }
+
   @Test
-  void anInterruptedImportResumesWithoutDuplicates() throws Exception {
+  void aFailedImportLeavesNothingAndAnInterruptedOneResumes() throws Exception {
+    List<String> bodies = writeLargeQueues();
+    assertThatThrownBy(() -> new NodeUnderTest(data, "--max-msg-size=200000"))
+        .hasMessageContaining("has a message of 450002 bytes; raise --max-msg-size");
+    assertThatThrownBy(() -> new NodeUnderTest(data, "--min-free-space=1048576GiB"))
+        .hasMessageContainingAll("the import needs 9MiB", "nothing was kept");
+    assertThat(data.resolve("herald-import")).doesNotExist();
+    assertThat(data.resolve("journal")).doesNotExist();
+
+    node = new NodeUnderTest(data, "--dedup-keys-max=1");
+    node.stop();
+    // This is the state after a kill: the store has the last batch, but the record does not.
+    Path record = data.resolve("herald-import");
+    Files.writeString(
+        record, Files.readString(record).replaceFirst("finished (0+)80", "running  $177"));
+    var unused = node.startAgain();
+
+    assertThat(Files.readString(record)).startsWith("finished");
+    assertThat(depths()).hasToString("{large=0, large:a=40, large:b=40}");
+    assertReceives("large", "a", bodies);
+    assertReceives("large", "b", bodies);
+  }
+
+  /** Two channels with 40 messages each, in batches of 11, 11, 11, 4 and 3. */
+  private List<String> writeLargeQueues() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream queue = new DataOutputStream(bytes);
     List<String> bodies = new ArrayList<>();
     for (int n = 0; n < 40; n++) {
-      bodies.add(n + " ".repeat(n == 36 ? 300_000 : 100_000));
+      bodies.add(n + " ".repeat(n == 35 || n == 36 ? 450_000 : n > 36 ? 10 : 100_000));
       queue.writeInt(26 + bodies.get(n).length());
       queue.writeLong(1 + n);
       queue.writeShort(0);
@@ -128,16 +190,63 @@ class NsqdImportTest {
     }
     Files.write(data.resolve("large:a.diskqueue.000000.dat"), bytes.toByteArray());
     Files.write(data.resolve("large:b.diskqueue.000000.dat"), bytes.toByteArray());
-    assertThatThrownBy(() -> new NodeUnderTest(data, "--max-msg-size=200000"))
-        .hasMessageContaining("has a message of 300002 bytes; raise --max-msg-size");
-    Path log = data.resolve("nsqd-import");
-    assertThat(Files.readAllLines(log)).hasSize(3);
-    Files.writeString(log, Files.readString(log).strip());
+    return bodies;
+  }
 
-    node = new NodeUnderTest(data, "--dedup-keys-max=1");
-    assertThat(depths()).hasToString("{large=0, large:a=40, large:b=40}");
-    assertReceives("large", "a", bodies);
-    assertReceives("large", "b", bodies);
+  @Test
+  void theCommandImportsOnceIntoARunningNode(@TempDir Path nsqd) throws Exception {
+    NsqdFixtures.install("first", nsqd);
+    node = new NodeUnderTest(data);
+    assertThat(node.herald("import", nsqd.toString(), "--dry-run"))
+        .containsPattern("orders +audit +30 +\\S+ KiB +yes")
+        .contains("nsqd has 4 topics and 73 messages", "the import needs 1MiB on the disk of");
+    assertThat(depths()).isEmpty();
+    assertThat(nsqd.resolve("herald-import")).doesNotExist();
+
+    node.post("/topic/create?topic=orders");
+    node.post("/channel/create?topic=orders&channel=audit");
+    node.publish("orders", "live");
+    assertThat(node.herald("import", nsqd.toString()))
+        .contains("channel audit of topic orders was paused in nsqd, but stays unpaused")
+        .endsWith("imported 4 topics and 73 messages\n");
+    assertThat(node.herald("import", nsqd.toString())).contains("already imported");
+    assertThat(depths())
+        .containsEntry("orders:audit", "31")
+        .containsEntry("orders:idle", "1")
+        .containsEntry("payments", "6 paused")
+        .containsEntry("payments:bank", "3");
+
+    NsqdFixtures.install("second", nsqd);
+    assertThat(node.herald(List.of(1), "import", nsqd.toString())).contains("have changed since");
+    assertThat(node.herald(List.of(1), "import", data.toString())).contains("neither nsqd.dat");
+  }
+
+  /** A pipe in place of the queue's metadata holds the import up until the test closes it. */
+  @Test
+  @EnabledOnOs(OS.LINUX)
+  void aNodeIsAliveButNotReadyWhileItImports() throws Exception {
+    NsqdFixtures.install("first", data);
+    Path meta = data.resolve("unused.diskqueue.meta.dat");
+    Files.delete(meta);
+    shell("mkfifo " + meta);
+    String address = FreePort.address();
+    var starting = new FutureTask<>(() -> new NodeUnderTest(data, "--http-address=" + address));
+    new Thread(starting).start();
+    OutputStream blocking = Files.newOutputStream(meta);
+    try (blocking) {
+      assertThat(response(address, "/ping")).isEqualTo("200 OK");
+      assertThat(response(address, "/ready")).startsWith("503").contains("is importing");
+      assertThat(response(address, "/stats")).startsWith("503").contains("is importing");
+    }
+    node = starting.get();
+    assertThat(depths()).hasToString(AS_IN_NSQD);
+  }
+
+  private static String response(String address, String path) throws Exception {
+    HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + address + path)).build();
+    HttpResponse<String> response =
+        HttpClient.newHttpClient().send(request, BodyHandlers.ofString());
+    return response.statusCode() + " " + response.body();
   }
 
   private Map<String, String> depths() throws Exception {

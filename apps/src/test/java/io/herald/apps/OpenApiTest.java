@@ -72,6 +72,7 @@ class OpenApiTest {
         port.checkRanges();
       }
       callNode();
+      callImport();
       callLookup();
       change();
       checkReplicatedStoresRecords();
@@ -121,6 +122,19 @@ class OpenApiTest {
       port.call(200, "POST /channel/cancel" + CHANNEL + "&id=" + deferred.asText(), "");
     }
     both("POST /channel/unblock" + CHANNEL + "&action=retry");
+  }
+
+  private void callImport() throws Exception {
+    String site = nsqd.call(200, "GET /import/store", "").get("site_id").asText();
+    String target = "?topic=imported&channel=c&site_id=" + site;
+    String message = "\0\0\0\1" + "\0".repeat(7) + "\1x";
+    nsqd.call(404, "POST /import/messages" + target + "&once=1", message);
+    nsqd.call(409, "POST /import/declare" + target + "x", "");
+    nsqd.call(200, "POST /import/declare" + target, "");
+    nsqd.call(200, "GET /import/status?topic=imported", "");
+    nsqd.call(404, "POST /import/messages" + target.replace("=c", "=d") + "&once=1", message);
+    nsqd.call(400, "POST /import/messages" + target + "&once=1", message + "y");
+    nsqd.call(200, "POST /import/messages" + target + "&once=1", message);
   }
 
   private void inspect() throws Exception {

@@ -85,4 +85,19 @@ class PortCheckTest {
     }
     return SettingsLoader.load(List.of(flags), anyPort).settings();
   }
+
+  @Test
+  void aNodeBesideItsNsqlookupdIsToldWhatToDo() throws Exception {
+    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String address = "127.0.0.1:" + taken.getLocalPort();
+      Settings settings =
+          Settings.ofFlags(
+              "--tcp-address=:0",
+              "--http-address=:0",
+              "--lookup-tcp-address=" + address,
+              "--lookupd-tcp-address=" + address);
+      assertThatThrownBy(() -> PortCheck.reserve(settings))
+          .hasMessageContainingAll("Address already in use", "--lookup-http-address=,");
+    }
+  }
 }

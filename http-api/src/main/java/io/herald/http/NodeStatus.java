@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import akka.Done;
+import io.herald.broker.imports.ImportService;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;
@@ -70,6 +71,9 @@ public interface NodeStatus {
    *     backups
    */
   InputStream backup(Set<String> topics);
+
+  /** The store, as an import sees it. */
+  ImportService.Store store();
 
   /** Starts the same shutdown as SIGTERM and returns immediately. */
   void drain();

@@ -14,6 +14,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.Broker;
 import io.herald.broker.auth.Caller;
+import io.herald.broker.imports.ImportService;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
@@ -144,6 +145,9 @@ public final class NsqdRoutes implements HttpSite {
     Function<Exchange, Broker> brokers = CallerBroker.of(broker);
     ChannelRoutes.addTo(routes, brokers);
     DeadLetterRoutes.addTo(routes, brokers);
+    long maxMsgSize = this.settings.maxMsgSize();
+    new ImportRoutes(runtime, new ImportService(broker, status.store(), maxMsgSize), maxMsgSize)
+        .addTo(routes);
     ConnectionRoutes.addTo(routes, broker.stats());
     boolean isShared = settings.settings().store().store().isShared();
     ConsumeRoutes.addTo(routes, brokers, topic -> !isShared && isOnSeveralNodes(topic));

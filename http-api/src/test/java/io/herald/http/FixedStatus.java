@@ -3,6 +3,7 @@ package io.herald.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import akka.Done;
+import io.herald.broker.imports.ImportService;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
@@ -86,6 +87,11 @@ final class FixedStatus implements NodeStatus {
     return isDryRun
         ? CompletableFuture.completedFuture(new RecoveryReport(List.of(group), 1))
         : CompletableFuture.failedFuture(new IOException("h1:1 did not respond"));
+  }
+
+  @Override
+  public ImportService.Store store() {
+    return () -> Optional.of("site");
   }
 
   @Override

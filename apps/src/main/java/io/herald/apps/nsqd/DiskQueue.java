@@ -2,6 +2,7 @@ package io.herald.apps.nsqd;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.herald.broker.imports.ImportBatch.Message;
 import io.herald.common.file.FileStatus;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
@@ -42,15 +43,7 @@ final class DiskQueue implements Closeable {
   private static final Pattern META =
       Pattern.compile("-?\\d+\n(\\d{1,18}),(\\d{1,18})\n(\\d{1,18}),(\\d{1,18})\n");
 
-  /**
-   * Identifies a record in an nsqd disk queue. File and offset are not enough, because nsqd reuses
-   * them if the queue is re-created, so the message ID is included.
-   */
-  record Mark(long file, long offset, String id) {}
-
-  record Message(Mark mark, long timestampNanos, byte[] body) {}
-
-  private record Header(int bodyBytes, long timestampNanos, String id) {}
+  private record Header(int bodyBytes, long timestampNanos) {}
 
   private final NavigableMap<Long, Path> files;
   private final long bodyBytesMax;
@@ -72,26 +65,10 @@ final class DiskQueue implements Closeable {
     this.warnings = warnings;
   }
 
-  /**
-   * Positions the reader after the record {@code last} if the queue still contains it, and
-   * otherwise at nsqd's read position.
-   */
-  void start(Path meta, Optional<Mark> last) throws IOException {
+  /** Positions the reader at nsqd's read position. */
+  void start(Path meta) throws IOException {
     if (FileStatus.exists(meta)) { // nsqd removes it when a queue is emptied
       readMeta(meta);
-    }
-    if (last.isEmpty() || !files.containsKey(last.get().file())) {
-      return;
-    }
-    Mark mark = last.get();
-    if (mark.file() > file || (mark.file() == file && mark.offset() >= offset)) {
-      open(mark.file(), mark.offset());
-      Optional<Header> found = header(mark.offset()).filter(it -> it.id().equals(mark.id()));
-      close();
-      if (found.isPresent()) {
-        file = mark.file();
-        offset = mark.offset() + HEADER_BYTES + found.get().bodyBytes();
-      }
     }
   }
 
@@ -173,10 +150,7 @@ final class DiskQueue implements Closeable {
     for (int n = ID_AT; n < HEADER_BYTES; n++) {
       isValid &= bytes[n] > ' ';
     }
-    String id = new String(bytes, ID_AT, HEADER_BYTES - ID_AT, ISO_8859_1);
-    return isValid
-        ? Optional.of(new Header((int) bodyBytes, fields.getLong(), id))
-        : Optional.empty();
+    return isValid ? Optional.of(new Header((int) bodyBytes, fields.getLong())) : Optional.empty();
   }
 
   private Message message(Header header) throws IOException {
@@ -187,9 +161,8 @@ final class DiskQueue implements Closeable {
     }
     byte[] body = new byte[header.bodyBytes()];
     in.readFully(body);
-    Mark mark = new Mark(file, offset, header.id());
     offset += HEADER_BYTES + body.length;
-    return new Message(mark, header.timestampNanos(), body);
+    return new Message(header.timestampNanos(), body);
   }
 
   @Override

@@ -1,396 +1,324 @@
 package io.herald.apps.nsqd;
 
-import io.herald.apps.nsqd.DiskQueue.Message;
-import io.herald.apps.nsqd.ImportLog.Progress;
-import io.herald.apps.nsqd.NsqdFiles.Queue;
-import io.herald.broker.Broker;
-import io.herald.broker.inspect.DescribeHistory;
-import io.herald.broker.inspect.DescribeHistory.HistoryRange;
-import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.Cancellation;
-import io.herald.broker.request.Change;
-import io.herald.broker.request.Published;
-import io.herald.broker.request.Reconfiguration.CreateChannel;
-import io.herald.broker.request.Reconfiguration.DeclareTopic;
-import io.herald.broker.request.Reconfiguration.PauseChannel;
-import io.herald.broker.request.Reconfiguration.PauseTopic;
-import io.herald.common.file.FileStatus;
+import io.herald.apps.nsqd.Destination.Unavailable;
+import io.herald.apps.nsqd.Inventory.Entry;
+import io.herald.broker.imports.ImportBatch;
+import io.herald.broker.imports.ImportBatch.Message;
+import io.herald.broker.imports.ImportService.Disk;
+import io.herald.broker.imports.ImportService.Status;
+import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
-import io.herald.config.LoadedSettings;
-import io.herald.config.SettingOrigin;
-import io.herald.config.Settings;
-import io.herald.persistence.journal.DataDirectory;
-import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.RestoreMark;
-import io.herald.persistence.topic.PartitionOffset;
-import io.herald.protocol.message.DedupKey;
-import io.herald.protocol.message.Headers;
-import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.PublishMetadata;
-import io.herald.protocol.message.Timestamps;
-import io.herald.protocol.name.ChannelName;
-import io.herald.protocol.name.TopicName;
+import io.herald.config.ByteSize;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.function.Consumer;
 
 /**
- * Imports nsqd's topics, channels and messages, except those that the {@link ImportLog} lists as
- * already imported. It can therefore run at every start, and resumes an interrupted import. It uses
- * only ordinary broker requests, so it works with every store (decision 84).
+ * Hands nsqd's topics, channels, pauses and messages over to one store, once (decision 84). The
+ * start of a single node and {@code herald import} both use it.
  *
  * <pre>
- *   all topics:  create the topic and its channels ─► pause channels
- *   each topic:  channel queues, each addressed to its channel ─► pause the topic ─► topic queue
+ *   lock ─► compare with the record ─► read everything ─► check the space ─► write the record
+ *        ─► create all topics and channels ─► for each topic: channel queues, pause, topic queue
  * </pre>
  *
- * <p>Runs in the thread that starts the node, and buffers one batch at a time.
+ * <p>It buffers one batch at a time. Not thread-safe.
  */
 public final class NsqdImport {
-  private static final Logger LOG = LoggerFactory.getLogger(NsqdImport.class);
-
-  /**
-   * The publisher name of imported messages. The broker treats messages without a publisher as
-   * internal, like dead letters, and would let them fill the reserved disk space.
-   */
-  private static final PublishMetadata PUBLISHER = PublishMetadata.of("nsqd");
-
-  private static final int BATCH_BYTES = 1 << 20;
-
-  /** The approximate size of a message's frame header and timestamp. */
-  private static final int MESSAGE_OVERHEAD_BYTES = 80;
-
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(5));
 
-  /** How long a request to a shared store is retried, because leaders move during startup. */
-  private static final Duration RETRY_LIMIT = Duration.ofMinutes(2);
+  /** Other writers share the disks, so their space is checked again after this many batches. */
+  private static final int BATCHES_PER_CHECK = 16;
 
-  private final Settings settings;
+  private static final long MIB = 1 << 20;
+
+  /** How the record beside nsqd's files relates to those files and to the store. */
+  public enum State {
+    /** There is no record. */
+    NEW,
+    INTERRUPTED,
+    FINISHED,
+    /** The record is about another store. */
+    OTHER_STORE,
+    /** The files have changed since their import began. */
+    OTHER_FILES
+  }
+
+  private interface Call<T> {
+    T run() throws IOException;
+  }
+
   private final NsqdFiles files;
-  private final Map<TopicName, List<Queue>> pending = new ConcurrentSkipListMap<>();
-  private final LogLimit progressLines = new LogLimit(Duration.ofSeconds(10));
-  private ImportLog log;
-  private Broker broker;
-  private CompletableFuture<?> ended;
+  private final Destination destination;
+  private final Duration retryTimeout;
+  private final Consumer<String> progress;
+  private final LogLimit progressLines = new LogLimit(Duration.ofSeconds(2));
+  private final LogLimit retryLines = new LogLimit(Duration.ofSeconds(10));
+  private final StoreInfo store;
+  private Optional<ImportRecord> record;
+  private Inventory inventory; // null until it is needed
+  private long batches;
 
-  private NsqdImport(Settings settings, NsqdFiles files) {
-    this.settings = settings;
+  /**
+   * Reads the record and asks for the store's identity. Writes nothing.
+   *
+   * @param retryTimeout how long a call is repeated while the destination is unavailable
+   * @param progress receives lines for the operator
+   */
+  public NsqdImport(
+      NsqdFiles files, Destination destination, Duration retryTimeout, Consumer<String> progress)
+      throws IOException {
     this.files = files;
+    this.destination = destination;
+    this.retryTimeout = retryTimeout;
+    this.progress = progress;
+    this.record = ImportRecord.read(files.directory());
+    this.store = destination.describe();
+  }
+
+  public State state() throws IOException {
+    if (record.isEmpty()) {
+      return State.NEW;
+    }
+    ImportRecord.Header header = record.get().header();
+    if (!header.siteId().equals(store.siteId())) {
+      return State.OTHER_STORE;
+    }
+    // The stamp saves reading every message at each start.
+    if (!header.stamp().equals(files.stamp())
+        && !header.fingerprint().equals(inventory().fingerprint())) {
+      return State.OTHER_FILES;
+    }
+    return record.get().isFinished() ? State.FINISHED : State.INTERRUPTED;
+  }
+
+  /** Says why the state is {@link State#OTHER_STORE} or {@link State#OTHER_FILES}. */
+  public String conflict() {
+    ImportRecord found = record.orElseThrow();
+    String how = found.isFinished() ? "imported" : "partly imported";
+    return found.header().siteId().equals(store.siteId())
+        ? "nsqd's files in %s have changed since they were %s, probably because nsqd has run again"
+            .formatted(files.directory(), how)
+        : "nsqd's files in %s were %s into another store, which was at %s"
+            .formatted(files.directory(), how, found.header().location());
+  }
+
+  /** Reads all messages on its first call. */
+  public Inventory inventory() throws IOException {
+    if (inventory == null) {
+      inventory = Inventory.of(files, store.maxMsgSize());
+    }
+    return inventory;
+  }
+
+  /** The number of messages that are already in the store. */
+  public long imported() {
+    return record.map(ImportRecord::imported).orElse(0L);
+  }
+
+  /** Forgets an earlier import, whose messages must not be in the store. */
+  void deleteRecord() throws IOException {
+    ImportRecord.delete(files.directory());
+    record = Optional.empty();
+  }
+
+  /** One line about the space on each disk; none if Herald does not manage the store's disks. */
+  public List<String> describeSpace() throws IOException {
+    List<String> lines = new ArrayList<>();
+    for (Disk disk : store.disks()) {
+      lines.add(describe(disk, neededOn(disk)));
+    }
+    return lines;
+  }
+
+  /** Fails unless every disk is known to have room for the rest of the import. */
+  public void requireSpace() throws IOException {
+    for (Disk disk : store.disks()) {
+      long needed = neededOn(disk);
+      if (disk.availableBytes().isEmpty()) {
+        throw new IOException(describe(disk, needed) + ". Start or remove that node first");
+      } else if (disk.availableBytes().get() < needed) {
+        throw new IOException(
+            describe(disk, needed)
+                + ". Free some space, or start nsqd and let its consumers reduce the backlog");
+      }
+    }
+  }
+
+  private long neededOn(Disk disk) throws IOException {
+    long messages = inventory().bytesAfter(imported());
+    return messages + Math.min(messages, disk.logBytes());
+  }
+
+  private static String describe(Disk disk, long needed) {
+    return "the import needs %s on %s, which %s"
+        .formatted(
+            ByteSize.format((needed + MIB - 1) / MIB * MIB),
+            disk.name(),
+            disk.availableBytes()
+                .map(bytes -> "has " + ByteSize.format(bytes / MIB * MIB) + " above its reserve")
+                .orElse("does not respond"));
   }
 
   /**
-   * Looks for nsqd's files, and writes nothing. They are in {@code --data-path} or, without that
-   * flag, in nsqd's default, the working directory.
-   *
-   * @throws IllegalStateException with a message for the operator if they are unreadable or in use
+   * The names of the queues that a new import would pause. A topic or channel that the store
+   * already has keeps its state, with a warning if that differs.
    */
-  public static NsqdImport find(LoadedSettings loaded, Path workingDirectory)
-      throws InterruptedException {
-    Path directory = loaded.settings().node().dataPath();
-    Set<String> logged = new HashSet<>();
-    try {
-      if (isDefaultPath(loaded)
-          && FileStatus.exists(workingDirectory.resolve(NsqdFiles.METADATA))) {
-        directory = workingDirectory;
-      }
-      NsqdFiles files = new NsqdFiles(directory, warning -> warnOnce(logged, warning));
-      if (!files.queues().isEmpty() && files.isLocked()) {
-        throw new IllegalStateException(
-            ("nsqd is still running on %s. Stop it, so that Herald can import its messages, or give"
-                    + " Herald another --data-path")
-                .formatted(directory));
-      }
-      return new NsqdImport(loaded.settings(), files);
-    } catch (IOException failure) {
-      throw new IllegalStateException(
-          "cannot check " + directory + " for nsqd's files: " + FileErrors.describe(failure));
-    }
-  }
-
-  private static boolean isDefaultPath(LoadedSettings loaded) {
-    return loaded.values().stream()
-        .filter(value -> value.key().equals("data-path"))
-        .allMatch(value -> value.origin().kind() == SettingOrigin.Kind.DEFAULT);
-  }
-
-  private static void warnOnce(Set<String> logged, String warning) {
-    if (logged.add(warning)) {
-      LOG.warn("{}", warning);
-    }
-  }
-
-  /** Whether the topic is being imported. Thread-safe. */
-  public boolean isImporting(TopicName topic) {
-    return pending.containsKey(topic);
-  }
-
-  /**
-   * Imports what is new, and blocks until it is stored. The data directory must be locked.
-   *
-   * @param shutdown fails when the node must stop
-   * @throws IllegalStateException with a message for the operator
-   */
-  public void run(Broker target, CompletionStage<?> shutdown) {
-    if (files.queues().isEmpty()) {
-      return;
-    }
-    broker = target;
-    ended = shutdown.toCompletableFuture();
-    try {
-      if (mayBeInBackup()) {
-        return;
-      }
-      log = new ImportLog(settings.node().dataPath());
-      findPending();
-      if (!pending.isEmpty()) {
-        importPending();
-      }
-    } catch (IOException | BrokerException failure) {
-      throw new IllegalStateException(
-          "cannot import nsqd's files in %s: %s. They are unchanged, and the next start resumes the import"
-              .formatted(
-                  files.directory(),
-                  failure instanceof IOException
-                      ? FileErrors.describe(failure)
-                      : failure.getMessage()));
-    }
-  }
-
-  /**
-   * Whether to skip the import because the node was restored from a backup. A backup contains the
-   * imported messages but not the import log, so they would be imported twice.
-   */
-  private boolean mayBeInBackup() throws IOException {
-    Path data = settings.node().dataPath();
-    Path logFile = data.resolve(DataDirectory.NSQD_IMPORT);
-    if (!FileStatus.exists(data.resolve(RestoreMark.FILE)) || FileStatus.exists(logFile)) {
-      return false;
-    }
-    LOG.warn(
-        "not importing nsqd's files in {}, because this node was restored from a backup, which may"
-            + " already have their messages. To import them, create the empty file {} and restart",
-        files.directory(),
-        logFile);
-    return true;
-  }
-
-  private void findPending() throws IOException {
-    Map<TopicName, List<Queue>> topics = new TreeMap<>();
-    Set<TopicName> changed = new HashSet<>();
-    for (Queue queue : files.queues()) {
-      Progress progress = log.of(queue);
-      boolean hasMessages = !progress.offsets().isEmpty() || hasNewMessages(queue);
-      if (hasMessages || queue.isListed()) {
-        topics.computeIfAbsent(queue.topic(), any -> new ArrayList<>()).add(queue);
-        if (hasMessages || !progress.paused().equals(Optional.of(queue.isPaused()))) {
-          changed.add(queue.topic());
-        }
+  public Set<String> findPauses() throws IOException {
+    Set<String> pauses = new TreeSet<>();
+    for (Entry entry : inventory().entries().stream().filter(Entry::isPaused).toList()) {
+      Status status = retried(() -> destination.status(entry.target()));
+      if (!status.exists()) {
+        pauses.add(NsqdFiles.nameOf(entry.target()));
+      } else if (!status.paused()) {
+        files.warn(
+            entry.target()
+                + " was paused in nsqd, but stays unpaused in Herald, which already has it");
       }
     }
-    changed.forEach(topic -> pending.put(topic, topics.get(topic)));
+    return pauses;
   }
 
-  private boolean hasNewMessages(Queue queue) throws IOException {
-    try (DiskQueue reader = read(queue)) {
-      return reader.next() != null;
+  /** Begins or resumes the import. The state must be NEW or INTERRUPTED. */
+  public void run() throws IOException {
+    requireSpace();
+    if (record.isEmpty()) {
+      record = Optional.of(ImportRecord.begin(files.directory(), newHeader()));
     }
-  }
-
-  private DiskQueue read(Queue queue) throws IOException {
-    return files.read(queue, log.of(queue).last(), settings.broker().maxMsgSize());
-  }
-
-  private void importPending() throws IOException {
-    int topics = pending.size();
-    LOG.info("Importing {} topics from nsqd's files in {}", topics, files.directory());
-    pending.forEach(this::create); // create all topics first: clients may be publishing already
-    long messages = 0;
-    for (TopicName topic : List.copyOf(pending.keySet())) {
-      messages += importTopic(topic, pending.get(topic));
-      pending.remove(topic);
+    declareAll();
+    long first = 0;
+    for (Entry entry : inventory().entries()) {
+      // A pause of the topic would also hold back the channel queues, which come before it.
+      if (entry.target().channel().isEmpty() && pauses(entry) && imported() <= first) {
+        declare(entry, true);
+      }
+      if (imported() < first + entry.messages()) {
+        importQueue(entry, imported() - first);
+      }
+      first += entry.messages();
     }
-    LOG.info(
-        "Imported {} topics and {} messages from nsqd. Its files in {} are unchanged; delete"
-            + " nsqd.dat and *.diskqueue.* once you no longer need them for a rollback",
-        topics,
-        messages,
-        files.directory());
+    files.requireUnchanged();
+    record = Optional.of(record.orElseThrow().with(true, first));
   }
 
-  private void create(TopicName topic, List<Queue> queues) {
-    var unused = await(topic, () -> broker.createTopic(topic, 0, false));
-    Map<ChannelName, Map<String, String>> channels = new TreeMap<>();
-    queues.forEach(queue -> queue.channel().ifPresent(name -> channels.put(name, Map.of())));
-    if (isShared() && hasNoEarlierMessages(topic)) {
-      channels.keySet().forEach(channel -> createAtOldest(topic, channel));
-    }
-    change(topic, DeclareTopic.of(0, Map.of(), channels));
-    for (Queue queue : queues) {
-      if (queue.channel().isPresent() && hasNewPause(queue)) {
-        change(topic, new PauseChannel(queue.channel().get(), queue.isPaused()));
+  private ImportRecord.Header newHeader() throws IOException {
+    return new ImportRecord.Header(
+        UUID.randomUUID().toString(),
+        store.siteId(),
+        destination.location(),
+        files.stamp(),
+        inventory().fingerprint(),
+        findPauses());
+  }
+
+  /** Creates what still needs messages, also if it was deleted after an interruption. */
+  private void declareAll() throws IOException {
+    boolean isBeginning = imported() == 0;
+    long end = 0;
+    for (Entry entry : inventory().entries()) {
+      end += entry.messages();
+      if (isBeginning || (entry.messages() > 0 && end > imported())) {
+        declare(entry, isBeginning && entry.target().channel().isPresent() && pauses(entry));
       }
     }
   }
 
-  /** Whether all of the topic's messages were published after this node had replaced nsqd. */
-  private boolean hasNoEarlierMessages(TopicName topic) {
-    Instant started = broker.stats().startedAt();
-    return await(topic, () -> broker.ask(topic, new DescribeHistory()))
-        .as(HistoryRange.class)
-        .values()
-        .stream()
-        .allMatch(range -> range.firstPublishedAt().filter(started::isAfter).isEmpty());
+  private boolean pauses(Entry entry) {
+    return record.orElseThrow().header().pauses().contains(NsqdFiles.nameOf(entry.target()));
   }
 
-  /** Creates a channel that also gets the messages that clients have already published. */
-  private void createAtOldest(TopicName topic, ChannelName channel) {
-    try {
-      change(topic, new CreateChannel(channel, List.of(new PartitionOffset(0, 0))));
-    } catch (BrokerException error) {
-      if (error.reason() != BrokerException.Reason.CHANNEL_EXISTS) {
-        throw error;
+  private void declare(Entry entry, boolean pauses) throws IOException {
+    retried(
+        () -> {
+          destination.declare(store.siteId(), entry.target(), pauses);
+          return entry;
+        });
+  }
+
+  private void importQueue(Entry entry, long skipped) throws IOException {
+    try (DiskQueue reader = files.read(entry.target(), store.maxMsgSize())) {
+      for (long n = 0; n < skipped; n++) {
+        var unused = reader.next();
       }
-    }
-  }
-
-  /**
-   * Whether the queue was paused or unpaused in nsqd since the last import. Only such changes are
-   * applied, so a second import does not undo an unpause in Herald.
-   */
-  private boolean hasNewPause(Queue queue) {
-    return queue.isPaused() != log.of(queue).paused().orElse(false);
-  }
-
-  /** Imports a topic. Returns the total number of imported messages, including earlier runs. */
-  private long importTopic(TopicName topic, List<Queue> queues) throws IOException {
-    long messages = 0;
-    for (Queue queue : queues) {
-      if (queue.channel().isPresent()) {
-        messages += importQueue(queue);
-      }
-    }
-    for (Queue queue : queues) {
-      if (queue.channel().isEmpty()) {
-        if (hasNewPause(queue)) { // pause only after the channel queues are imported
-          change(topic, new PauseTopic(queue.isPaused()));
-        }
-        messages += importQueue(queue);
-      }
-    }
-    log.completed(queues);
-    return messages;
-  }
-
-  private long importQueue(Queue queue) throws IOException {
-    try (DiskQueue reader = read(queue)) {
       for (List<Message> batch = batch(reader); !batch.isEmpty(); batch = batch(reader)) {
-        long from = MessageId.offset(publish(queue, batch).firstId());
-        log.imported(queue, batch.get(batch.size() - 1).mark(), from, from + batch.size());
-        if (progressLines.suffix(System.nanoTime()) != null && batch.size() < count(queue)) {
-          LOG.info("{}: importing from nsqd, {} messages so far", queue, count(queue));
+        append(entry, new ImportBatch(batch));
+        if (progressLines.suffix(System.nanoTime()) != null && batches > 1) {
+          progress.accept(
+              "imported %d of %d messages".formatted(imported(), inventory().messages()));
         }
       }
     }
-    String paused = queue.isPaused() ? ", where it was paused" : "";
-    String which = queue.channel().isEmpty() ? " that no channel had received" : "";
-    LOG.info("{}: imported {} messages{} from nsqd{}", queue, count(queue), which, paused);
-    return count(queue);
+    progress.accept(
+        "%s: imported %d messages%s"
+            .formatted(
+                entry.target(),
+                entry.messages(),
+                entry.target().channel().isEmpty() ? " that no channel had received" : ""));
   }
 
-  private long count(Queue queue) {
-    return log.of(queue).offsets().offsetCount();
-  }
-
-  /** Reads the next batch. Its size must be deterministic, so that a retry is deduplicated. */
+  /** Reads the next batch, which is the same after an interruption. */
   private static List<Message> batch(DiskQueue reader) throws IOException {
     List<Message> batch = new ArrayList<>();
-    for (long bytes = 0; bytes < BATCH_BYTES; ) {
+    for (long bytes = 0; bytes < ImportBatch.FULL_BYTES; ) {
       Message message = reader.next();
       if (message == null) {
         break;
       }
       batch.add(message);
-      bytes += MESSAGE_OVERHEAD_BYTES + message.body().length;
+      bytes += message.storedBytes();
     }
     return batch;
   }
 
-  /**
-   * Publishes a batch with a deduplication key. If the node crashes after storing the batch but
-   * before recording it in the import log, the key keeps the next start from storing it again.
-   */
-  private Published publish(Queue queue, List<Message> batch) {
-    Timestamps.Builder timestamps = new Timestamps.Builder();
-    for (int n = 0; n < batch.size(); n++) {
-      timestamps.add(n, n + 1, Math.max(1, batch.get(n).timestampNanos()));
+  /** The key keeps a batch that was stored, but not yet recorded, from being stored again. */
+  private void append(Entry entry, ImportBatch batch) throws IOException {
+    ImportRecord before = record.orElseThrow();
+    String key = before.header().id() + "-" + before.imported();
+    if (++batches % BATCHES_PER_CHECK == 0) {
+      retried(this::requireSpaceLeft);
     }
-    Message last = batch.get(batch.size() - 1);
-    String key = // includes a timestamp, because different nsqds can use the same IDs
-        queue.name() + " " + batch.get(0).mark() + last.mark() + last.timestampNanos();
-    PublishMetadata forAll =
-        PUBLISHER.once(DedupKey.of(key)).with(Headers.NONE.with(timestamps.build()));
-    PublishMetadata metadata = queue.channel().map(forAll::to).orElse(forAll);
-    List<byte[]> bodies = batch.stream().map(Message::body).toList();
-    TopicName topic = queue.topic();
-    return await( // isAdmitted=true exempts the import from the topic's publish limit
-        topic,
-        () -> broker.publishRest(topic, "", 0, bodies, 0, metadata, true, Cancellation.NONE));
+    retried(
+        () -> {
+          destination.append(store.siteId(), entry.target(), key, batch);
+          return batch;
+        });
+    record = Optional.of(before.with(false, before.imported() + batch.messages().size()));
   }
 
-  private void change(TopicName topic, Change change) {
-    var unused = await(topic, () -> broker.change(topic, change));
+  /** A shortage may be temporary, because the Raft logs and uncompressed segments shrink. */
+  private StoreInfo requireSpaceLeft() throws IOException {
+    StoreInfo now = destination.describe();
+    long needed = inventory().bytesAfter(imported());
+    for (Disk disk : now.disks()) {
+      if (disk.availableBytes().filter(available -> available < needed).isPresent()) {
+        throw new Unavailable(describe(disk, needed));
+      }
+    }
+    return now;
   }
 
-  /** Sends a request that is safe to repeat, and waits for its result. */
-  private <T> T await(TopicName topic, Supplier<CompletionStage<T>> request) {
+  private <T> T retried(Call<T> call) throws IOException {
     long begun = System.nanoTime();
     for (int retries = 0; ; retries++) {
       try {
-        CompletableFuture<T> reply = request.get().toCompletableFuture();
-        CompletableFuture.anyOf(ended, reply).join();
-        return reply.join();
-      } catch (CompletionException failure) {
-        if (!(BrokerException.unwrap(failure) instanceof BrokerException error)) {
-          throw failure.getCause() instanceof RuntimeException cause ? cause : failure;
+        return call.run();
+      } catch (Unavailable failure) {
+        if (System.nanoTime() - begun >= retryTimeout.toNanos()) {
+          throw failure;
         }
-        if (!isShared()
-            || !isTemporary(error)
-            || System.nanoTime() - begun > RETRY_LIMIT.toNanos()) {
-          throw new BrokerException(error.reason(), "topic " + topic + ": " + error.getMessage());
-        }
-        if (progressLines.suffix(System.nanoTime()) != null) {
-          LOG.warn("topic {}: retrying the import from nsqd: {}", topic, error.getMessage());
+        if (retryLines.suffix(System.nanoTime()) != null) {
+          progress.accept("retrying: " + failure.getMessage());
         }
         LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
       }
     }
-  }
-
-  private static boolean isTemporary(BrokerException error) {
-    return switch (error.reason()) {
-      case NOT_STORED, NOT_AVAILABLE, OUTCOME_UNKNOWN -> true;
-      default -> false;
-    };
-  }
-
-  private boolean isShared() {
-    return settings.store().store().isShared();
   }
 }

@@ -5,10 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.apps.nsqd.DiskQueue.Mark;
-import io.herald.apps.nsqd.DiskQueue.Message;
 import io.herald.apps.nsqd.NsqdFiles.Queue;
+import io.herald.broker.imports.ImportBatch.Message;
+import io.herald.broker.imports.ImportService.Target;
 import io.herald.config.SettingsLoader;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,7 +19,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -37,25 +37,32 @@ class NsqdFilesTest {
     NsqdFixtures.install("first", data);
   }
 
-  private List<Message> messages(String name, Optional<Mark> last) throws IOException {
-    NsqdFiles files = new NsqdFiles(data, warnings::add);
-    Queue queue =
-        files.queues().stream().filter(each -> each.name().equals(name)).findFirst().orElseThrow();
-    List<Message> all = new ArrayList<>();
-    try (DiskQueue reader = files.read(queue, last, 100)) {
-      for (Message next = reader.next(); next != null; next = reader.next()) {
-        all.add(next);
+  private List<String> texts(String name) throws IOException {
+    List<String> all = new ArrayList<>();
+    try (NsqdFiles files = NsqdFiles.lock(data, warnings::add).orElseThrow()) {
+      Target target =
+          files.queues().stream()
+              .map(Queue::target)
+              .filter(each -> NsqdFiles.nameOf(each).equals(name))
+              .findFirst()
+              .orElseThrow();
+      try (DiskQueue reader = files.read(target, 100)) {
+        for (Message next = reader.next(); next != null; next = reader.next()) {
+          all.add(new String(next.body(), UTF_8));
+        }
       }
     }
     return all;
   }
 
-  private List<String> texts(String name, Optional<Mark> last) throws IOException {
-    return messages(name, last).stream().map(each -> new String(each.body(), UTF_8)).toList();
+  private Inventory inventory() throws IOException {
+    try (NsqdFiles files = NsqdFiles.lock(data, warnings::add).orElseThrow()) {
+      return Inventory.of(files, 100);
+    }
   }
 
-  private List<String> texts(String name) throws IOException {
-    return texts(name, Optional.empty());
+  private StartupImport find(String... flags) {
+    return StartupImport.find(SettingsLoader.load(List.of(flags), Map.of()), data);
   }
 
   private Path audit(String part) {
@@ -73,21 +80,23 @@ class NsqdFilesTest {
   }
 
   @Test
-  void readingResumesAfterAnyMessage() throws IOException {
-    List<Message> all = messages(AUDIT, Optional.empty());
-    List<String> texts = texts(AUDIT);
-    for (int n = 0; n < all.size(); n++) {
-      assertThat(texts(AUDIT, Optional.of(all.get(n).mark())))
-          .isEqualTo(texts.subList(n + 1, texts.size()));
-    }
-    assertThat(warnings).isEmpty();
+  void theMetadataOfAnOldNsqdIsReadUnlessItIsAmbiguous() throws IOException {
+    Inventory current = inventory();
+    Files.move(data.resolve("nsqd.dat"), data.resolve("nsqd.361.dat"));
+    assertThat(inventory()).isEqualTo(current);
+    Files.writeString(data.resolve("nsqd.7.dat"), "{}");
+    assertThatThrownBy(this::inventory).hasMessageContaining("nsqd.361.dat and nsqd.7.dat");
+    Files.copy(data.resolve("nsqd.361.dat"), data.resolve("nsqd.dat"));
+    assertThat(inventory()).isEqualTo(current);
   }
 
   @Test
-  void aQueueThatHasBeenRecreatedIsReadFromItsReadPosition() throws IOException {
-    assertThat(texts(AUDIT, Optional.of(new Mark(1, 0, "0123456789abcdef")))).hasSize(30);
-    assertThat(texts(AUDIT, Optional.of(new Mark(1, 9999, "0123456789abcdef")))).hasSize(30);
-    assertThat(texts(AUDIT, Optional.of(new Mark(7, 0, "0123456789abcdef")))).hasSize(30);
+  void theFingerprintCoversTheBodies() throws IOException {
+    String before = inventory().fingerprint();
+    byte[] bytes = Files.readAllBytes(audit("000001"));
+    bytes[bytes.length - 1]++;
+    Files.write(audit("000001"), bytes);
+    assertThat(inventory().fingerprint()).isNotEqualTo(before);
   }
 
   @Test
@@ -138,24 +147,49 @@ class NsqdFilesTest {
   @Test
   void theWorkingDirectoryCountsOnlyWithoutADataPath() throws Exception {
     Files.writeString(data.resolve("nsqd.dat"), "{\"topics\":[");
-    var unused = NsqdImport.find(SettingsLoader.load(List.of("--data-path=none"), Map.of()), data);
-    assertThatThrownBy(() -> NsqdImport.find(SettingsLoader.load(List.of(), Map.of()), data))
-        .hasMessageContaining("nsqd.dat is damaged");
+    find("--data-path=none").close();
+    assertThatThrownBy(this::find).hasMessageContaining("nsqd.dat is damaged");
+  }
+
+  @Test
+  void spellingOutTheWorkingDirectoryDoesNotAbandonTheStore(@TempDir Path other) {
+    DataDirectory.open(data.resolve("data")).close();
+    assertThatThrownBy(() -> find("--data-path=."))
+        .hasMessageContaining("start with --data-path=" + data.resolve("data"));
+    DataDirectory.open(other).close();
+    var defaults = SettingsLoader.load(List.of(), Map.of());
+    assertThatThrownBy(() -> StartupImport.find(defaults, other))
+        .hasMessageContaining("start with --data-path=" + other);
+  }
+
+  @Test
+  void aClusterNodeLeavesTheImportToTheCommand() {
+    try (StartupImport node = find("--store=replicated", "--cluster-address=127.0.0.1:1", "--cluster-seed=127.0.0.1:3");
+        StartupImport command = find()) {
+      assertThat(node.warnings()).singleElement().asString().endsWith("herald import " + data);
+      assertThat(command.warnings()).isEmpty();
+    }
   }
 
   @Test
   @EnabledOnOs(OS.LINUX)
-  void aRunningNsqdIsDetected() throws Exception {
-    var settings = SettingsLoader.load(List.of("--data-path=" + data), Map.of());
+  void nsqdAndHeraldExcludeEachOther() throws Exception {
     Process nsqd = new ProcessBuilder("flock", data.toString(), "sh", "-c", "echo; cat").start();
     try {
       assertThat(nsqd.getInputStream().read()).isEqualTo((int) '\n');
-      assertThatThrownBy(() -> NsqdImport.find(settings, data))
-          .hasMessageStartingWith("nsqd is still running on " + data);
+      assertThatThrownBy(this::find).hasMessageContaining("is still running on " + data);
     } finally {
       nsqd.getOutputStream().close();
     }
     assertThat(Await.exitCode(nsqd, Duration.ofSeconds(30))).isZero();
-    var unused = NsqdImport.find(settings, data);
+    StartupImport herald = find();
+    assertThat(canLock()).isFalse();
+    herald.close();
+    assertThat(canLock()).isTrue();
+  }
+
+  private boolean canLock() throws IOException {
+    Process nsqd = new ProcessBuilder("flock", "-n", data.toString(), "true").start();
+    return Await.exitCode(nsqd, Duration.ofSeconds(30)) == 0;
   }
 }

@@ -69,9 +69,14 @@ public final class DiskReserve {
   public DiskReserve(DiskSpace disk, PeerDisks others, long minFreeBytes) {
     this.disk = disk;
     this.others = others;
-    long bySize = Math.max(RESERVE_MIN, Math.min(RESERVE_MAX, disk.totalBytes() / RESERVE_DIVISOR));
-    this.reserve = minFreeBytes == 0 ? Math.min(bySize, disk.totalBytes() / 4) : minFreeBytes;
+    this.reserve = bytesOn(disk.totalBytes(), minFreeBytes);
     this.segmentBytesMax = Math.max(MIB, disk.totalBytes() / SEGMENTS_MIN);
+  }
+
+  /** The reserve on a disk of this size, for a value of {@code --min-free-space}. */
+  public static long bytesOn(long totalBytes, long minFreeBytes) {
+    long bySize = Math.max(RESERVE_MIN, Math.min(RESERVE_MAX, totalBytes / RESERVE_DIVISOR));
+    return minFreeBytes == 0 ? Math.min(bySize, totalBytes / 4) : minFreeBytes;
   }
 
   public void keptBy(ActorRef<DiskKeeper.Command> diskKeeper) {

@@ -45,6 +45,8 @@ public enum Access {
   CONSUME(Role.CONSUME, true, false),
   /** Changing the query's topic. */
   ADMIN_TOPIC(Role.ADMIN, true, false),
+  /** Importing messages into the query's topic. Its many batches would flood the audit log. */
+  IMPORT(Role.ADMIN, true, false),
   /** A change for which the route itself checks the topics, because the query names none. */
   ADMIN_ANY(Role.ADMIN, false, false),
   /** Changing the node, or inspecting its process. */
@@ -78,7 +80,8 @@ public enum Access {
   /** Whether cross-site browser requests may use the route. */
   boolean allowsCrossSite() {
     return switch (this) {
-      case SEARCH_TOPIC, SEARCH_NODE, CONSUME, ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> false;
+      case SEARCH_TOPIC, SEARCH_NODE, CONSUME -> false;
+      case ADMIN_TOPIC, IMPORT, ADMIN_ANY, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS, PUBLISH -> true;
       case MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> true;
       case READ_TOPIC, READ_NODE -> true;
@@ -101,6 +104,6 @@ public enum Access {
 
   /** Whether permitted requests are also audited. */
   boolean isAudited() {
-    return role == Role.ADMIN;
+    return role == Role.ADMIN && this != IMPORT;
   }
 }

@@ -351,6 +351,12 @@ public class RouteTable implements HttpSite {
     };
   }
 
+  /** Responds to a request with an error, whatever its route and caller. */
+  public final CompletionStage<HttpResponse> reject(HttpRequest request, HttpError error) {
+    Exchange exchange = exchange(request);
+    return exchange.drainRest().handle((done, failure) -> exchange.rejection(error));
+  }
+
   /**
    * Whether a path belongs to Herald, rather than to NSQ or Youzan's NSQ. An unknown path does if
    * only Herald's routes begin with its first segment, as with {@code /message/}.

@@ -525,6 +525,44 @@ nsqd:
       id?: MessageId The blocked message; defaults to all of them.
     returns: UnblockResult
     errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND PARTITION_NOT_FOUND MESSAGE_NOT_BLOCKED}
+  GET /import/store:
+    id: getImportStore
+    tag: Import
+    role: monitor
+    summary: Get the store's identity and free space
+    description: The endpoints under `/import` serve `herald import`. Each is safe to repeat.
+    returns: ImportStore
+  GET /import/status:
+    id: getImportStatus
+    tag: Import
+    role: monitor
+    summary: Check whether a topic or channel exists and is paused
+    query: &importTarget {topic: TopicName The topic., 'channel?': 'ChannelName The channel; without it, the topic itself.'}
+    returns: ImportStatus
+  POST /import/declare:
+    id: declareImport
+    tag: Import
+    role: admin
+    summary: Create a topic or channel unless it exists
+    description: A new channel starts at the topic's oldest message.
+    query:
+      <<: *importTarget
+      <<: &importSite
+        site_id: string The store that the import has begun in.
+      pause?: boolean=false Also pause it.
+    errors: {409: DIFFERENT_STORE}
+  POST /import/messages:
+    id: importMessages
+    tag: Import
+    role: admin
+    summary: Store messages for one channel, or for all channels of a topic
+    description: The messages keep their timestamps, and the topic's publish limit does not apply.
+    query:
+      <<: *importTarget
+      <<: *importSite
+      once: string A deduplication key of up to 128 characters.
+    body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. A request has at most 1 MiB plus one message, and 16,384 messages.'}
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: DIFFERENT_STORE, 413: BODY_TOO_BIG}
   POST /channel/redrive:
     id: redrive
     tag: Channels
@@ -1734,6 +1772,20 @@ schemas:
       elections: int64
       in_sync: boolean
       stalled_seconds: int64 How long it has been out of sync without progress.
+  ImportStore:
+    fields:
+      site_id: string The same on all nodes that share the store.
+      max_msg_size: integer In bytes.
+      disks: ImportDisk[] The disks that may receive a message; none with Cassandra.
+  ImportDisk:
+    fields:
+      name: string
+      available_bytes: int64|null The free space above the node's reserve; null if the node does not respond.
+      log_bytes: int64 The most that its Raft logs need in addition to the messages.
+  ImportStatus:
+    fields:
+      exists: boolean
+      paused: boolean
   RemovalProgress:
     fields:
       remaining_replicas: integer

@@ -62,7 +62,6 @@ public final class DataDirectory implements AutoCloseable {
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
   public static final String FORMAT_FILE = "format";
-  public static final String NSQD_IMPORT = "nsqd-import";
 
   /** Every file and subdirectory that Herald may create at the top level of a data directory. */
   public static final Set<String> NAMES =
@@ -86,7 +85,6 @@ public final class DataDirectory implements AutoCloseable {
           "history",
           "journal",
           LOCK,
-          NSQD_IMPORT,
           "raft",
           "raft.gone",
           "raft.new",
@@ -216,6 +214,13 @@ public final class DataDirectory implements AutoCloseable {
       found.claim();
       return found;
     }
+  }
+
+  /** Whether a node has run in a directory, which need not exist. */
+  public static boolean hasStore(Path directory) throws IOException {
+    return FileStatus.isDirectory(directory)
+        && FileStatus.exists(directory.resolve(FORMAT_FILE))
+        && FileStatus.exists(directory.resolve(LOCK));
   }
 
   static boolean isHeld(Path directory) {
@@ -437,6 +442,14 @@ public final class DataDirectory implements AutoCloseable {
 
   Path trash() {
     return path.resolve("trash");
+  }
+
+  /** Deletes all events and snapshots of a store that is closed. */
+  public void erase() throws IOException {
+    // The commit log and the clean mark refer to the journal, so they go first.
+    for (Path path : List.of(cleanMark(), commit(), snapshots(), journal(), trash())) {
+      PrivateDirectory.delete(path);
+    }
   }
 
   private void unlock() throws IOException {

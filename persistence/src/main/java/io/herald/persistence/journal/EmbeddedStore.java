@@ -216,6 +216,21 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     context.sync().syncAll();
   }
 
+  /**
+   * Makes the acknowledged writes durable without blocking, if the durability has not done so. The
+   * resulting health says whether that has succeeded.
+   */
+  public CompletionStage<StoreHealth> makeDurable() {
+    return durability == Durability.POWER
+        ? CompletableFuture.completedFuture(health())
+        : async(
+            () -> {
+              syncAll();
+              return health();
+            },
+            COPYING);
+  }
+
   CommitLog commitLog() {
     return commitLog;
   }

@@ -1,0 +1,209 @@
+package io.herald.broker.imports;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import akka.Done;
+import io.herald.broker.Broker;
+import io.herald.broker.inspect.DescribePartition;
+import io.herald.broker.inspect.DescribePartition.PartitionDescription;
+import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Reconfiguration.CreateChannel;
+import io.herald.broker.request.Reconfiguration.PauseChannel;
+import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.persistence.topic.PartitionOffset;
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.PublishMetadata;
+import io.herald.protocol.message.Timestamps;
+import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Receives an import. It uses only ordinary broker requests, so it works on every store and while
+ * clients use the same topics (decision 84). Every request is safe to repeat. The stages fail with
+ * a {@link BrokerException}.
+ */
+public final class ImportService {
+  /** A retry must reach the partition that has seen its deduplication key. */
+  private static final int PARTITION = 0;
+
+  /**
+   * The broker treats messages without a publisher as internal, like dead letters, and would let
+   * them fill the reserved disk space.
+   */
+  private static final PublishMetadata PUBLISHER = PublishMetadata.of("import");
+
+  /** What an import needs to know about the node's store. */
+  public interface Store {
+    /** The ID that all nodes of the store share; empty until this node has joined its cluster. */
+    Optional<String> siteId();
+
+    /** The disks that may receive a message; none if Herald does not manage them. */
+    default List<Disk> disks() {
+      return List.of();
+    }
+
+    /** Makes the acknowledged writes survive a power failure, unless they always do. */
+    default CompletionStage<Done> sync() {
+      return done();
+    }
+  }
+
+  /**
+   * A node's disk.
+   *
+   * @param name says which disk it is, for the operator
+   * @param availableBytes the free space above the node's reserve; empty if it does not respond
+   * @param logBytes the most that its Raft logs need in addition to the messages
+   */
+  public record Disk(String name, Optional<Long> availableBytes, long logBytes) {}
+
+  /**
+   * The store's identity and capacity.
+   *
+   * @param maxMsgSize the largest body that it accepts, in bytes
+   */
+  public record StoreInfo(String siteId, long maxMsgSize, List<Disk> disks) {}
+
+  /** A channel, or without one the topic itself, whose messages go to all of its channels. */
+  public record Target(TopicName topic, Optional<ChannelName> channel) {
+    @Override
+    public String toString() {
+      return channel.map(name -> "channel " + name + " of ").orElse("") + "topic " + topic;
+    }
+  }
+
+  /** The state of a {@link Target}. */
+  public record Status(boolean exists, boolean paused) {
+    private static final Status MISSING = new Status(false, false);
+  }
+
+  private final Broker broker;
+  private final Store store;
+  private final long maxMsgSize;
+
+  public ImportService(Broker broker, Store store, long maxMsgSize) {
+    this.broker = broker;
+    this.store = store;
+    this.maxMsgSize = maxMsgSize;
+  }
+
+  /**
+   * Describes the store.
+   *
+   * @throws BrokerException while this node waits for its cluster
+   */
+  public StoreInfo describe() {
+    String siteId =
+        store
+            .siteId()
+            .orElseThrow(
+                () -> new BrokerException(Reason.NOT_AVAILABLE, "this node is still starting"));
+    return new StoreInfo(siteId, maxMsgSize, store.disks());
+  }
+
+  public CompletionStage<Status> status(Target target) {
+    return broker
+        .ask(target.topic, new DescribePartition())
+        .thenApply(all -> status(target, all.as(PartitionDescription.class).get(PARTITION)))
+        .exceptionallyCompose(failure -> recover(failure, Reason.TOPIC_NOT_FOUND, Status.MISSING));
+  }
+
+  private static Status status(Target target, PartitionDescription partition) {
+    if (target.channel.isEmpty()) {
+      return new Status(true, partition.isPaused());
+    }
+    return partition.contents().channels().stream()
+        .filter(each -> each.channel().equals(target.channel.get()))
+        .map(each -> new Status(true, each.isPaused()))
+        .findAny()
+        .orElse(Status.MISSING);
+  }
+
+  /**
+   * Creates a target unless it exists. A new channel starts at the topic's oldest message, because
+   * publishers may have moved to this broker before its consumers did.
+   *
+   * @param pauses whether to pause it too; false leaves a pause as it is
+   */
+  public CompletionStage<Done> declare(Target target, boolean pauses) {
+    TopicName topic = target.topic;
+    return broker
+        .createTopic(topic, 0, false)
+        .thenCompose(
+            done -> target.channel.map(it -> create(topic, it)).orElseGet(ImportService::done))
+        .thenCompose(done -> pauses ? pause(target) : done())
+        .thenCompose(done -> store.sync());
+  }
+
+  private CompletionStage<Done> create(TopicName topic, ChannelName channel) {
+    return broker
+        .change(topic, new CreateChannel(channel, List.of(new PartitionOffset(PARTITION, 0))))
+        .exceptionallyCompose(
+            failure -> recover(failure, Reason.CHANNEL_EXISTS, Done.getInstance()));
+  }
+
+  private CompletionStage<Done> pause(Target target) {
+    return broker.change(
+        target.topic,
+        target.channel.isPresent()
+            ? new PauseChannel(target.channel.get(), true)
+            : new PauseTopic(true));
+  }
+
+  /**
+   * Stores messages for a target that exists. The topic's publish limit does not apply. When the
+   * stage completes, they survive a power failure.
+   *
+   * @param key the same for each attempt to store this batch
+   */
+  public CompletionStage<Done> append(Target target, DedupKey key, ImportBatch batch) {
+    List<ImportBatch.Message> messages = batch.messages();
+    Timestamps.Builder timestamps = new Timestamps.Builder();
+    for (int n = 0; n < messages.size(); n++) {
+      timestamps.add(n, n + 1, Math.max(1, messages.get(n).timestampNanos()));
+    }
+    PublishMetadata forAll = PUBLISHER.once(key).with(Headers.NONE.with(timestamps.build()));
+    PublishMetadata metadata = target.channel.map(forAll::to).orElse(forAll);
+    List<byte[]> bodies = messages.stream().map(ImportBatch.Message::body).toList();
+    return requireExists(target)
+        .thenCompose(
+            exists ->
+                broker.publishRest(
+                    target.topic, "", PARTITION, bodies, 0, metadata, true, Cancellation.NONE))
+        .thenCompose(published -> BrokerException.afterStoring(store.sync()));
+  }
+
+  /** Nobody would receive the messages of a channel that has been deleted. */
+  private CompletionStage<Done> requireExists(Target target) {
+    return broker
+        .ask(target.topic, new ShowConfig())
+        .thenApply(
+            all -> {
+              ConfigShown shown = all.as(ConfigShown.class).get(PARTITION);
+              if (!target.channel.map(shown.channels()::contains).orElse(true)) {
+                throw BrokerException.noChannel();
+              }
+              return Done.getInstance();
+            });
+  }
+
+  private static CompletionStage<Done> done() {
+    return completedFuture(Done.getInstance());
+  }
+
+  private static <T> CompletionStage<T> recover(Throwable failure, Reason expected, T result) {
+    return BrokerException.unwrap(failure) instanceof BrokerException error
+            && error.reason() == expected
+        ? completedFuture(result)
+        : CompletableFuture.failedFuture(failure);
+  }
+}
