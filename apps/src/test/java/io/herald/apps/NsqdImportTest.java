@@ -103,14 +103,14 @@ class NsqdImportTest {
     node.stop();
 
     NsqdFixtures.install("second", data);
-    shell(refusal("have changed since they were imported").get(2));
+    shell(choices("have changed since they were imported").get(2));
     unused = node.startAgain();
     assertThat(depths()).as("nsqd's state").containsKey("payments");
     node.post("/topic/delete?topic=payments");
     node.stop();
 
     Files.delete(data.resolve("herald-import"));
-    List<String> choices = refusal("already has topics");
+    List<String> choices = choices("already has topics");
     shell(choices.get(4));
     unused = node.startAgain();
     assertThat(depths()).as("Herald's state").containsKey("logs").doesNotContainKey("payments");
@@ -126,13 +126,13 @@ class NsqdImportTest {
     node.herald("backup", other.resolve("backup").toString());
     node.stop();
     emptyStore();
-    assertThat(refusal("imported into another store")).anyMatch(line -> line.contains("rm -f"));
+    assertThat(choices("imported into another store")).anyMatch(line -> line.contains("rm -f"));
     emptyStore();
     try (InputStream backup = Files.newInputStream(other.resolve("backup"))) {
       Restore.run(backup, other.resolve("restored"), (bytes, total) -> {});
     }
     shell("mv %s/restored/* %s".formatted(other, data));
-    assertThat(refusal("imported into another store")).anyMatch(line -> line.contains("mv "));
+    assertThat(choices("imported into another store")).anyMatch(line -> line.contains("mv "));
   }
 
   private void emptyStore() throws IOException {
@@ -141,7 +141,7 @@ class NsqdImportTest {
     }
   }
 
-  private List<String> refusal(String problem) {
+  private List<String> choices(String problem) {
     ImportConflict conflict = catchThrowableOfType(ImportConflict.class, node::startAgain);
     assertThat(conflict).hasMessageContaining(problem);
     return conflict.choices();

@@ -179,11 +179,11 @@ public final class StartupImport implements AutoCloseable {
     isRunning = false;
     mustErase = false;
     LOG.info(
-        "Imported {} topics and {} messages from nsqd. Its files in {} are unchanged; delete"
+        "Imported nsqd's files in {} (topics: {}, messages: {}). They are unchanged; delete"
             + " nsqd.dat and *.diskqueue.* once you no longer need them",
+        directory,
         nsqd.inventory().topics(),
-        nsqd.inventory().messages(),
-        directory);
+        nsqd.inventory().messages());
   }
 
   /**

@@ -164,7 +164,11 @@ class NsqdFilesTest {
 
   @Test
   void aClusterNodeLeavesTheImportToTheCommand() {
-    try (StartupImport node = find("--store=replicated", "--cluster-address=127.0.0.1:1", "--cluster-seed=127.0.0.1:3");
+    try (StartupImport node =
+            find(
+                "--store=replicated",
+                "--cluster-address=127.0.0.1:1",
+                "--cluster-seed=127.0.0.1:3");
         StartupImport command = find()) {
       assertThat(node.warnings()).singleElement().asString().endsWith("herald import " + data);
       assertThat(command.warnings()).isEmpty();

@@ -182,7 +182,7 @@ public final class ImportService {
         .thenCompose(published -> BrokerException.afterStoring(store.sync()));
   }
 
-  /** Nobody would receive the messages of a channel that has been deleted. */
+  /** No consumer would receive the messages of a channel that has been deleted. */
   private CompletionStage<Done> requireExists(Target target) {
     return broker
         .ask(target.topic, new ShowConfig())

@@ -81,4 +81,8 @@ abstract class ClientSuite {
   @Nested
   @HeraldOnly("has no search")
   class Browse extends BrowseScenario {}
+
+  @Nested
+  @HeraldOnly("imports nothing")
+  class Import extends ImportScenario {}
 }
