@@ -7,15 +7,20 @@ import static io.herald.http.route.Access.MONITOR_TOPIC;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.RawHeader;
 import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportService;
 import io.herald.broker.imports.ImportService.Target;
+import io.herald.broker.request.Published;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
+import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -53,7 +58,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
     return imports.declare(target(exchange), exchange.query().isTrue("pause"));
   }
 
-  private CompletionStage<Done> append(Exchange exchange) {
+  private CompletionStage<HttpResponse> append(Exchange exchange) {
     requireSite(exchange);
     Target target = target(exchange);
     String key = exchange.query().require("once", "MISSING_ARG_ONCE");
@@ -71,7 +76,13 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
         reservation ->
             exchange
                 .body(bytesMax, new HttpError(413, "BODY_TOO_BIG"))
-                .thenCompose(body -> imports.append(target, DedupKey.of(key), decode(body))));
+                .thenCompose(body -> imports.append(target, DedupKey.of(key), decode(body)))
+                .thenApply(ImportRoutes::stored));
+  }
+
+  private static HttpResponse stored(Published batch) {
+    return Responses.done()
+        .addHeader(RawHeader.create("Herald-Message-Id", MessageId.toString(batch.firstId())));
   }
 
   private ImportBatch decode(byte[] body) {

@@ -161,7 +161,7 @@ public final class StartupImport implements AutoCloseable {
     if (state == NsqdImport.State.OTHER_STORE || state == NsqdImport.State.OTHER_FILES) {
       throw new ImportConflict(nsqd.conflict(), directory, store, hasTopics);
     } else if (state == NsqdImport.State.NEW && hasTopics) {
-      String problem = "%s has nsqd's files, but the store in %s already has topics of its own";
+      String problem = "%s has nsqd's files, but the store in %s already has topics";
       throw new ImportConflict(problem.formatted(directory, store), directory, store, true);
     }
     return state != NsqdImport.State.FINISHED;

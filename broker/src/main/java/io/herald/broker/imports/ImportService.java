@@ -9,6 +9,7 @@ import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
@@ -165,7 +166,7 @@ public final class ImportService {
    *
    * @param key the same for each attempt to store this batch
    */
-  public CompletionStage<Done> append(Target target, DedupKey key, ImportBatch batch) {
+  public CompletionStage<Published> append(Target target, DedupKey key, ImportBatch batch) {
     List<ImportBatch.Message> messages = batch.messages();
     Timestamps.Builder timestamps = new Timestamps.Builder();
     for (int n = 0; n < messages.size(); n++) {
@@ -179,7 +180,8 @@ public final class ImportService {
             exists ->
                 broker.publishRest(
                     target.topic, "", PARTITION, bodies, 0, metadata, true, Cancellation.NONE))
-        .thenCompose(published -> BrokerException.afterStoring(store.sync()));
+        .thenCompose(
+            published -> BrokerException.afterStoring(store.sync()).thenApply(synced -> published));
   }
 
   /** No consumer would receive the messages of a channel that has been deleted. */

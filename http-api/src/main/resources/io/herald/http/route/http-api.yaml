@@ -562,6 +562,7 @@ nsqd:
       <<: *importSite
       once: string A deduplication key of up to 128 characters.
     body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. A request has at most 1 MiB plus one message, and 16,384 messages.'}
+    returnsHeaders: {Herald-Message-Id: MessageId The ID of the first message.}
     errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: DIFFERENT_STORE, 413: BODY_TOO_BIG}
   POST /channel/redrive:
     id: redrive

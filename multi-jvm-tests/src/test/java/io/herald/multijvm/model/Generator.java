@@ -201,6 +201,11 @@ final class Generator {
                   + " {poison={REQ|dead|reason|report}|others=dead};wait millis=150;{/channel/redrive T/C & /channel/redrive T/C;SUB T/C||}",
               "{/channel/redrive T/C {limit=1|reason=poison||}|/channel/redrive T/C & /channel/redrive T/C|/channel/config T/C max-attempts={1|3|}}"),
           feature(
+              "import",
+              25,
+              "{/channel/create a/d|}",
+              "/import/messages {T/C|T/C|T} count={1|3|20} batches={1|1|3} once=true"),
+          feature(
               "ttl",
               20,
               "/topic/config a ttl={1s|2s|600s}",

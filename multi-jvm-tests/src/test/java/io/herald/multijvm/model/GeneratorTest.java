@@ -35,6 +35,7 @@ class GeneratorTest {
           Map.entry("/debug/freememory", DIAGNOSTICS),
           Map.entry("/message/trace/enable", "sets trace-one-in, which is generated"),
           Map.entry("/message/trace/disable", "sets trace-one-in, which is generated"),
+          Map.entry("/import/declare", "combines a creation and a pause, which are generated"),
           Map.entry("/connection/close", "has the effect of a client that disconnects"),
           Map.entry("/topic/tombstone", "changes only the responses of /lookup"),
           Map.entry("/cluster/removal/cancel", "moves no messages by itself; see MembershipTest"),

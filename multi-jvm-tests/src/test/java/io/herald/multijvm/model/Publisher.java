@@ -3,6 +3,7 @@ package io.herald.multijvm.model;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
+import io.herald.broker.imports.ImportBatch;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
@@ -26,6 +27,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import java.util.zip.GZIPOutputStream;
@@ -36,7 +38,7 @@ import java.util.zip.GZIPOutputStream;
  * milliseconds or hours, {@code partition}, and the flags {@code poison} (the first message),
  * {@code once}, {@code pipelined} (all batches on one TCP connection), {@code low} priority, {@code
  * gzip} and {@code compressible}. {@code event} is the mode of a CloudEvent, and {@code oversized}
- * adds a line that the node must skip.
+ * adds a line that the node must skip. An import that names a channel is only for that channel.
  */
 final class Publisher {
   static final List<String> VERBS =
@@ -52,7 +54,8 @@ final class Publisher {
           "/pub",
           "/mpub",
           "/pub_ext",
-          "/v1/logs");
+          "/v1/logs",
+          "/import/messages");
 
   private static final Map<String, String> BINARY_EVENT =
       Map.of(
@@ -166,6 +169,7 @@ final class Publisher {
     TopicHistory topic = run.topic(step);
     Send send =
         run.history.invoke(numbers.getAndAdd(count), count, topic.name, dueAt, step.text("key"));
+    send.audience = step.channel();
     for (Message message : send.messages) {
       byte[] noise = new byte[Math.max(20, step.number("size", 0) / run.deployment.scale) * 3 / 4];
       if (!step.is("compressible")) {
@@ -191,7 +195,7 @@ final class Publisher {
   }
 
   private static boolean isBatch(Step step) {
-    return step.verb().toLowerCase(Locale.ROOT).matches(".*mpub.*|/v1/logs");
+    return step.verb().toLowerCase(Locale.ROOT).matches(".*mpub.*|/v1/logs|/import/messages");
   }
 
   private static long delay(Step step) {
@@ -219,6 +223,8 @@ final class Publisher {
     Step step = batch.step();
     if (step.verb().equals("/v1/logs")) {
       return overOtlp(batch);
+    } else if (step.verb().equals("/import/messages")) {
+      return asImport(batch);
     }
     return step.verb().startsWith("/") ? overHttp(batch) : overTcp(List.of(batch)).get(0);
   }
@@ -294,6 +300,30 @@ final class Publisher {
         run.request(
             path + " from m" + batch.first().number,
             () -> http.post(path, Map.of("Content-Type", "application/json"), request));
+    return new Result(reply.outcome(), reply.id());
+  }
+
+  private Result asImport(Batch batch) throws Exception {
+    Step step = batch.step();
+    Deployment.Node http = run.node(step);
+    Run.Reply store = run.get(http, "/import/store");
+    if (!store.isOk()) {
+      return new Result(Outcome.REJECTED, "");
+    }
+    String path =
+        "%s%s&site_id=%s&once=m%d"
+            .formatted(
+                step.verb(),
+                step.channel().isEmpty() ? Run.query(batch.topic()) : Run.query(run.channel(step)),
+                store.json().path("site_id").asText(),
+                batch.first().number);
+    long nanos = TimeUnit.MILLISECONDS.toNanos(batch.first().publish.begin);
+    List<ImportBatch.Message> messages =
+        batch.messages().stream()
+            .map(each -> new ImportBatch.Message(nanos, body(each).getBytes(UTF_8)))
+            .toList();
+    byte[] body = new ImportBatch(messages).encode();
+    Run.Reply reply = run.request(path, () -> http.send("POST", path, Map.of(), body));
     return new Result(reply.outcome(), reply.id());
   }
 

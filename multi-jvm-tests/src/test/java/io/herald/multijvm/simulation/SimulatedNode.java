@@ -19,6 +19,7 @@ import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.connection.TcpListener;
+import io.herald.broker.imports.ImportService;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.youzan.YouzanCommands;
 import io.herald.cluster.leadership.Leadership;
@@ -311,6 +312,7 @@ public final class SimulatedNode {
                   case "backup" ->
                       new Backup(List.of(new LocalBackupPart(store, any -> true, () -> {})));
                   case "cluster" -> new ClusterResponse("herald", host.name, "", List.of());
+                  case "store" -> (ImportService.Store) () -> Optional.of("simulated");
                   case "settingsInEffect" -> Optional.empty();
                   default -> throw new AssertionError(method);
                 });

@@ -277,6 +277,9 @@ public final class ChannelHistory {
 
   private Register<Boolean> state(Message message, Call stored) {
     Register<Boolean> state = new Register<>(history, false);
+    if (!message.publish.audience.isEmpty() && !message.publish.audience.equals(name)) {
+      return state;
+    }
     if (exists.mayBe(true, stored.begin, stored.end())) {
       state.write(stored, true, exists.is(true, stored.begin, stored.end()));
     }

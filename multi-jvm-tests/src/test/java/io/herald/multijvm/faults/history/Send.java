@@ -20,6 +20,9 @@ public final class Send extends Call {
   /** Identifies its connection, or its publisher if that waits for each OK; 0 if neither. */
   volatile long sequence;
 
+  /** The only channel that may receive its messages; empty for all channels. */
+  public volatile String audience = "";
+
   Send(TopicHistory topic, long firstId, int count, long dueAt, String key) {
     super(topic.history, topic.history.now());
     this.topic = topic;
