@@ -43,6 +43,9 @@ final class EmbeddedNodeStore implements NodeStore {
           "herald.persistence.embedded-snapshot-store",
           EmbeddedReadJournal.IDENTIFIER);
 
+  /** What the commit log allocates ahead during an import, whose large batches bypass it. */
+  private static final long COMMIT_LOG_BYTES = 8 << 20;
+
   private final Settings settings;
   private final DataDirectory directory;
   private EmbeddedStore store;
@@ -122,7 +125,7 @@ final class EmbeddedNodeStore implements NodeStore {
   public List<Disk> disks() {
     DiskSpace disk = DiskSpace.of(directory.path());
     long available = NodeStore.availableBytes(settings, disk.freeBytes(), disk.totalBytes());
-    return List.of(new Disk("the disk of " + directory.path(), Optional.of(available), 0));
+    return List.of(new Disk("the disk of " + directory.path(), Optional.of(available), COMMIT_LOG_BYTES));
   }
 
   @Override

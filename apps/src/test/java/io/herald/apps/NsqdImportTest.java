@@ -158,7 +158,7 @@ class NsqdImportTest {
     assertThatThrownBy(() -> new NodeUnderTest(data, "--max-msg-size=200000"))
         .hasMessageContaining("has a message of 450002 bytes; raise --max-msg-size");
     assertThatThrownBy(() -> new NodeUnderTest(data, "--min-free-space=1048576GiB"))
-        .hasMessageContainingAll("the import needs 9MiB", "nothing was kept");
+        .hasMessageContainingAll("the import needs 17 MiB", "nothing was kept");
     assertThat(data.resolve("herald-import")).doesNotExist();
     assertThat(data.resolve("journal")).doesNotExist();
 
@@ -199,13 +199,17 @@ class NsqdImportTest {
     node = new NodeUnderTest(data);
     assertThat(node.herald("import", nsqd.toString(), "--dry-run"))
         .containsPattern("orders +audit +30 +\\S+ KiB +yes")
-        .contains("nsqd has 4 topics and 73 messages", "the import needs 1MiB on the disk of");
+        .contains("nsqd has 4 topics and 73 messages", "the import needs 2 MiB on the disk of");
     assertThat(depths()).isEmpty();
     assertThat(nsqd.resolve("herald-import")).doesNotExist();
 
     node.post("/topic/create?topic=orders");
     node.post("/channel/create?topic=orders&channel=audit");
     node.publish("orders", "live");
+    node.post("/topic/config?topic=orders&limit-bytes=2KiB&when-full=drop-oldest");
+    assertThat(node.herald(List.of(1), "import", nsqd.toString()))
+        .contains("in topic orders, whose limit-bytes leaves");
+    node.post("/topic/config?topic=orders&limit-bytes=");
     assertThat(node.herald("import", nsqd.toString()))
         .contains("channel audit of topic orders was paused in nsqd, but stays unpaused")
         .endsWith("imported 4 topics and 73 messages\n");

@@ -135,6 +135,8 @@ class OpenApiTest {
     nsqd.call(404, "POST /import/messages" + target.replace("=c", "=d") + "&once=1", message);
     nsqd.call(400, "POST /import/messages" + target + "&once=1", message + "y");
     nsqd.call(200, "POST /import/messages" + target + "&once=1", message);
+    nsqd.call(200, "POST /topic/config?topic=imported&limit-bytes=80", "");
+    nsqd.call(400, "POST /import/messages" + target + "&once=2", message);
   }
 
   private void inspect() throws Exception {

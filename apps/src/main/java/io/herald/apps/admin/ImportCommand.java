@@ -81,7 +81,7 @@ public final class ImportCommand implements Callable<Integer> {
         .orElseThrow(
             () ->
                 new IOException(
-                    "nsqd or another import is still running on " + path + "; stop it first"));
+                    path + " is in use by nsqd, by another import or by a Herald node; stop it first"));
   }
 
   private static String conflict(NsqdImport nsqd, NsqdFiles files) {
@@ -108,12 +108,14 @@ public final class ImportCommand implements Callable<Integer> {
       nsqd.requireSpace();
       return;
     }
-    nsqd.requireSpace();
     try {
       nsqd.run();
     } catch (IOException failure) {
+      if (nsqd.imported() == 0) {
+        throw failure;
+      }
       throw new IOException(
-          "%s. %d of %d messages are imported; repeat the command to continue"
+          "%s. %d of %d messages are imported; fix the cause, and repeat the command to continue"
               .formatted(FileErrors.describe(failure), nsqd.imported(), inventory.messages()),
           failure);
     }

@@ -1,5 +1,6 @@
 package io.herald.apps.nsqd;
 
+import io.herald.persistence.journal.FileErrors;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JacksonException;
@@ -82,8 +83,13 @@ record ImportRecord(Path file, Header header, boolean isFinished, long imported)
   static ImportRecord begin(Path directory, Header header) throws IOException {
     ImportRecord record = new ImportRecord(directory.resolve(FILE), header, false, 0);
     String text = record.firstLine() + JSON.writeValueAsString(header) + "\n";
-    PrivateDirectory.replace(record.file, text.getBytes(UTF_8));
-    PrivateDirectory.sync(directory);
+    try {
+      PrivateDirectory.replace(record.file, text.getBytes(UTF_8));
+      PrivateDirectory.sync(directory);
+    } catch (IOException failure) {
+      throw new IOException(
+          "cannot write " + record.file + " (" + FileErrors.describe(failure) + ")", failure);
+    }
     return record;
   }
 

@@ -1,5 +1,8 @@
 package io.herald.apps.nsqd;
 
+import io.herald.protocol.name.TopicName;
+import java.util.TreeMap;
+import java.util.Map;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.apps.nsqd.NsqdFiles.Queue;
@@ -64,12 +67,21 @@ public record Inventory(List<Entry> entries, String fingerprint) {
 
   /** The space for what is left after {@code imported} messages, in bytes. */
   public long bytesAfter(long imported) {
-    long bytes = imported == 0 ? QUEUE_BYTES * entries.size() : 0;
+    return (imported == 0 ? QUEUE_BYTES * entries.size() : 0)
+        + bytesByTopicAfter(imported).values().stream().mapToLong(Long::longValue).sum();
+  }
+
+  /** The size of the messages after the first {@code imported}, for each topic that has any. */
+  Map<TopicName, Long> bytesByTopicAfter(long imported) {
+    Map<TopicName, Long> bytes = new TreeMap<>();
     long end = 0;
     for (Entry each : entries) {
       end += each.messages;
       long left = Math.min(each.messages, end - imported);
-      bytes += left <= 0 ? 0 : (long) ((double) each.bytes * left / each.messages);
+      if (left > 0) {
+        long share = (long) ((double) each.bytes * left / each.messages);
+        bytes.merge(each.target.topic(), share, Long::sum);
+      }
     }
     return bytes;
   }

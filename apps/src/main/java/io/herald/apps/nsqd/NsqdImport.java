@@ -1,5 +1,6 @@
 package io.herald.apps.nsqd;
 
+import io.herald.broker.imports.ImportService.Target;
 import io.herald.apps.nsqd.Destination.Unavailable;
 import io.herald.apps.nsqd.Inventory.Entry;
 import io.herald.broker.imports.ImportBatch;
@@ -39,10 +40,11 @@ public final class NsqdImport {
   private static final int BATCHES_PER_CHECK = 16;
 
   private static final long MIB = 1 << 20;
+  private static final long GIB = 1 << 30;
 
   /** How the record beside nsqd's files relates to those files and to the store. */
   public enum State {
-    /** There is no record. */
+    /** No message has been recorded as imported. */
     NEW,
     INTERRUPTED,
     FINISHED,
@@ -88,16 +90,21 @@ public final class NsqdImport {
     if (record.isEmpty()) {
       return State.NEW;
     }
-    ImportRecord.Header header = record.get().header();
-    if (!header.siteId().equals(store.siteId())) {
-      return State.OTHER_STORE;
+    ImportRecord found = record.get();
+    boolean isSameStore = found.header().siteId().equals(store.siteId());
+    if (isSameStore && hasSameFiles(found.header())) {
+      return found.isFinished() ? State.FINISHED : State.INTERRUPTED;
+    } else if (!found.isFinished() && found.imported() == 0) { // it describes no message
+      record = Optional.empty();
+      return State.NEW;
     }
-    // The stamp saves reading every message at each start.
-    if (!header.stamp().equals(files.stamp())
-        && !header.fingerprint().equals(inventory().fingerprint())) {
-      return State.OTHER_FILES;
-    }
-    return record.get().isFinished() ? State.FINISHED : State.INTERRUPTED;
+    return isSameStore ? State.OTHER_FILES : State.OTHER_STORE;
+  }
+
+  /** The stamp saves reading every message at each start. */
+  private boolean hasSameFiles(ImportRecord.Header header) throws IOException {
+    return header.stamp().equals(files.stamp())
+        || header.fingerprint().equals(inventory().fingerprint());
   }
 
   /** Says why the state is {@link State#OTHER_STORE} or {@link State#OTHER_FILES}. */
@@ -139,16 +146,25 @@ public final class NsqdImport {
     return lines;
   }
 
-  /** Fails unless every disk is known to have room for the rest of the import. */
+  /** Fails unless every disk and every topic is known to have room for the rest of the import. */
   public void requireSpace() throws IOException {
+    String alternative = imported() == 0 ? ", or let nsqd's consumers reduce the backlog" : "";
     for (Disk disk : store.disks()) {
       long needed = neededOn(disk);
       if (disk.availableBytes().isEmpty()) {
         throw new IOException(describe(disk, needed) + ". Start or remove that node first");
       } else if (disk.availableBytes().get() < needed) {
+        throw new IOException(describe(disk, needed) + ". Free some space" + alternative);
+      }
+    }
+    for (var needed : inventory().bytesByTopicAfter(imported()).entrySet()) {
+      Target topic = new Target(needed.getKey(), Optional.empty());
+      Optional<Long> available = retried(() -> destination.status(topic)).availableBytes();
+      if (available.isPresent() && available.get() < needed.getValue()) {
         throw new IOException(
-            describe(disk, needed)
-                + ". Free some space, or start nsqd and let its consumers reduce the backlog");
+            "the import needs %s in %s, whose limit-bytes leaves %s. Raise that limit%s"
+                .formatted(
+                    size(needed.getValue() + MIB - 1), topic, size(available.get()), alternative));
       }
     }
   }
@@ -161,11 +177,16 @@ public final class NsqdImport {
   private static String describe(Disk disk, long needed) {
     return "the import needs %s on %s, which %s"
         .formatted(
-            ByteSize.format((needed + MIB - 1) / MIB * MIB),
+            size(needed + MIB - 1),
             disk.name(),
             disk.availableBytes()
-                .map(bytes -> "has " + ByteSize.format(bytes / MIB * MIB) + " above its reserve")
+                .map(bytes -> "has " + size(bytes) + " above its reserve")
                 .orElse("does not respond"));
+  }
+
+  /** Rounds down, to whole MiB or, for large sizes, GiB. */
+  private static String size(long bytes) {
+    return bytes < 10 * GIB ? bytes / MIB + " MiB" : bytes / GIB + " GiB";
   }
 
   /**

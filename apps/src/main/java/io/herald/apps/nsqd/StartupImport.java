@@ -6,6 +6,7 @@ import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.broker.request.BrokerException;
+import io.herald.common.file.FileStatus;
 import io.herald.config.LoadedSettings;
 import io.herald.config.SettingOrigin;
 import io.herald.persistence.journal.DataDirectory;
@@ -32,6 +33,8 @@ import org.slf4j.LoggerFactory;
 public final class StartupImport implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StartupImport.class);
 
+  private static final String DEFAULT_NAME = "data";
+
   private final Path store;
   private final Optional<NsqdFiles> files;
   private final List<String> warnings;
@@ -54,8 +57,13 @@ public final class StartupImport implements AutoCloseable {
     Path store = workingDirectory.resolve(loaded.settings().node().dataPath()).normalize();
     boolean isDefault = isDefaultPath(loaded);
     try {
-      requireNoOtherStore(store, isDefault ? workingDirectory : store.resolve("data"));
-      Path nsqd = isDefault && NsqdFiles.areIn(workingDirectory) ? workingDirectory : store;
+      requireNoOtherStore(store, isDefault ? workingDirectory : store.resolve(DEFAULT_NAME));
+      Path above = store.getParent();
+      // A store in the default place stays tied to nsqd's files if its path is spelled out later.
+      boolean isTied =
+          isDefault
+              || (store.endsWith(DEFAULT_NAME) && FileStatus.exists(above.resolve(ImportRecord.FILE)));
+      Path nsqd = isTied && NsqdFiles.areIn(above) ? above : store;
       if (!NsqdFiles.areIn(nsqd)) {
         return new StartupImport(store, Optional.empty(), List.of());
       } else if (loaded.settings().store().store().isShared()) {
@@ -151,7 +159,7 @@ public final class StartupImport implements AutoCloseable {
                   FileErrors.describe(failure),
                   mustErase
                       ? ", and nothing was kept of the import"
-                      : ", and the next start tries again"));
+                      : ", and the next start resumes the import"));
     }
   }
 

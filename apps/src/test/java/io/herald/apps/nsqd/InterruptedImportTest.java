@@ -57,7 +57,7 @@ class InterruptedImportTest {
 
     @Override
     public Status status(Target target) {
-      return new Status(changes.contains("create " + target), changes.contains("pause " + target));
+      return new Status(changes.contains("create " + target), changes.contains("pause " + target), Optional.empty());
     }
 
     @Override
@@ -130,7 +130,7 @@ class InterruptedImportTest {
         .hasMessageContaining("node b, which does not respond");
     store.disks = List.of(large, new Disk("node b", Optional.of(1L << 20), 1L << 30));
     assertThatThrownBy(() -> run(store, Duration.ZERO))
-        .hasMessageContaining("needs 2MiB on node b, which has 1MiB");
+        .hasMessageContaining("needs 2 MiB on node b, which has 1 MiB");
     assertThat(store.changes).isEmpty();
     assertThat(data.resolve(ImportRecord.FILE)).doesNotExist();
   }

@@ -152,14 +152,27 @@ class NsqdFilesTest {
   }
 
   @Test
-  void spellingOutTheWorkingDirectoryDoesNotAbandonTheStore(@TempDir Path other) {
-    DataDirectory.open(data.resolve("data")).close();
+  void spellingOutTheWorkingDirectoryDoesNotAbandonTheStore(@TempDir Path other) throws IOException {
+    createStore(data.resolve("data"));
     assertThatThrownBy(() -> find("--data-path=."))
         .hasMessageContaining("start with --data-path=" + data.resolve("data"));
-    DataDirectory.open(other).close();
+    createStore(other);
     var defaults = SettingsLoader.load(List.of(), Map.of());
     assertThatThrownBy(() -> StartupImport.find(defaults, other))
         .hasMessageContaining("start with --data-path=" + other);
+  }
+
+  private static void createStore(Path directory) throws IOException {
+    DataDirectory.open(directory).close();
+    Files.createDirectories(directory.resolve("journal/topic"));
+  }
+
+  @Test
+  void theDefaultStoreStillFindsItsImportIfItsPathIsSpelledOut() throws IOException {
+    Files.writeString(data.resolve("nsqd.dat"), "{\"topics\":[");
+    find("--data-path=data").close();
+    Files.createFile(data.resolve(ImportRecord.FILE));
+    assertThatThrownBy(() -> find("--data-path=data")).hasMessageContaining("nsqd.dat is damaged");
   }
 
   @Test

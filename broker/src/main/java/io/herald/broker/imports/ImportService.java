@@ -63,7 +63,7 @@ public final class ImportService {
    *
    * @param name says which disk it is, for the operator
    * @param availableBytes the free space above the node's reserve; empty if it does not respond
-   * @param logBytes the most that its Raft logs need in addition to the messages
+   * @param logBytes what its write-ahead logs need in addition to the messages
    */
   public record Disk(String name, Optional<Long> availableBytes, long logBytes) {}
 
@@ -82,9 +82,14 @@ public final class ImportService {
     }
   }
 
-  /** The state of a {@link Target}. */
-  public record Status(boolean exists, boolean paused) {
-    private static final Status MISSING = new Status(false, false);
+  /**
+   * The state of a {@link Target}.
+   *
+   * @param availableBytes what its topic can receive within {@code limit-bytes}; empty if it has no
+   *     limit or does not exist
+   */
+  public record Status(boolean exists, boolean paused, Optional<Long> availableBytes) {
+    private static final Status MISSING = new Status(false, false, Optional.empty());
   }
 
   private final Broker broker;
@@ -119,12 +124,15 @@ public final class ImportService {
   }
 
   private static Status status(Target target, PartitionDescription partition) {
+    long limit = partition.settings().limitBytes();
+    Optional<Long> available =
+        Optional.of(Math.max(0, limit - partition.contents().bytes())).filter(any -> limit > 0);
     if (target.channel.isEmpty()) {
-      return new Status(true, partition.isPaused());
+      return new Status(true, partition.isPaused(), available);
     }
     return partition.contents().channels().stream()
         .filter(each -> each.channel().equals(target.channel.get()))
-        .map(each -> new Status(true, each.isPaused()))
+        .map(each -> new Status(true, each.isPaused(), available))
         .findAny()
         .orElse(Status.MISSING);
   }
@@ -161,7 +169,8 @@ public final class ImportService {
   }
 
   /**
-   * Stores messages for a target that exists. The topic's publish limit does not apply. When the
+   * Stores messages for a target that exists, unless they exceed its topic's size limit. The publish
+   * limit does not apply. When the
    * stage completes, they survive a power failure.
    *
    * @param key the same for each attempt to store this batch
@@ -175,27 +184,29 @@ public final class ImportService {
     PublishMetadata forAll = PUBLISHER.once(key).with(Headers.NONE.with(timestamps.build()));
     PublishMetadata metadata = target.channel.map(forAll::to).orElse(forAll);
     List<byte[]> bodies = messages.stream().map(ImportBatch.Message::body).toList();
-    return requireExists(target)
+    return status(target)
+        .thenApply(status -> requireRoom(target, status, batch))
         .thenCompose(
-            exists ->
+            status ->
                 broker.publishRest(
                     target.topic, "", PARTITION, bodies, 0, metadata, true, Cancellation.NONE))
         .thenCompose(
             published -> BrokerException.afterStoring(store.sync()).thenApply(synced -> published));
   }
 
-  /** No consumer would receive the messages of a channel that has been deleted. */
-  private CompletionStage<Done> requireExists(Target target) {
-    return broker
-        .ask(target.topic, new ShowConfig())
-        .thenApply(
-            all -> {
-              ConfigShown shown = all.as(ConfigShown.class).get(PARTITION);
-              if (!target.channel.map(shown.channels()::contains).orElse(true)) {
-                throw BrokerException.noChannel();
-              }
-              return Done.getInstance();
-            });
+  /**
+   * No consumer would receive the messages of a channel that has been deleted, and a full topic may
+   * drop its oldest messages.
+   */
+  private static Status requireRoom(Target target, Status status, ImportBatch batch) {
+    long bytes = batch.messages().stream().mapToLong(ImportBatch.Message::storedBytes).sum();
+    if (!status.exists) {
+      throw target.channel.isPresent() ? BrokerException.noChannel() : BrokerException.noTopic();
+    } else if (status.availableBytes.filter(available -> available < bytes).isPresent()) {
+      throw new BrokerException(
+          Reason.INVALID, "the import would exceed the limit-bytes of topic " + target.topic);
+    }
+    return status;
   }
 
   private static CompletionStage<Done> done() {

@@ -556,7 +556,7 @@ nsqd:
     tag: Import
     role: admin
     summary: Store messages for one channel, or for all channels of a topic
-    description: The messages keep their timestamps, and the topic's publish limit does not apply.
+    description: The messages keep their timestamps, and the topic's publish limit does not apply. Messages that would exceed its `limit-bytes` get 400.
     query:
       <<: *importTarget
       <<: *importSite
@@ -1782,11 +1782,12 @@ schemas:
     fields:
       name: string
       available_bytes: int64|null The free space above the node's reserve; null if the node does not respond.
-      log_bytes: int64 The most that its Raft logs need in addition to the messages.
+      log_bytes: int64 What its write-ahead logs need in addition to the messages.
   ImportStatus:
     fields:
       exists: boolean
       paused: boolean
+      available_bytes: int64|null What the topic can receive within its `limit-bytes`; null without a limit.
   RemovalProgress:
     fields:
       remaining_replicas: integer

@@ -216,11 +216,11 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  /** Whether a node has run in a directory, which need not exist. */
+  /** Whether a directory, which need not exist, has a store with any events. */
   public static boolean hasStore(Path directory) throws IOException {
     return FileStatus.isDirectory(directory)
         && FileStatus.exists(directory.resolve(FORMAT_FILE))
-        && FileStatus.exists(directory.resolve(LOCK));
+        && !FileStatus.listIfExists(directory.resolve("journal")).isEmpty();
   }
 
   static boolean isHeld(Path directory) {
