@@ -125,7 +125,8 @@ final class EmbeddedNodeStore implements NodeStore {
   public List<Disk> disks() {
     DiskSpace disk = DiskSpace.of(directory.path());
     long available = NodeStore.availableBytes(settings, disk.freeBytes(), disk.totalBytes());
-    return List.of(new Disk("the disk of " + directory.path(), Optional.of(available), COMMIT_LOG_BYTES));
+    return List.of(
+        new Disk("the disk of " + directory.path(), Optional.of(available), COMMIT_LOG_BYTES));
   }
 
   @Override

@@ -81,7 +81,8 @@ public final class ImportCommand implements Callable<Integer> {
         .orElseThrow(
             () ->
                 new IOException(
-                    path + " is in use by nsqd, by another import or by a Herald node; stop it first"));
+                    path
+                        + " is in use by nsqd, by another import or by a Herald node; stop it first"));
   }
 
   private static String conflict(NsqdImport nsqd, NsqdFiles files) {

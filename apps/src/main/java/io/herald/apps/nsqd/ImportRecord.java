@@ -1,12 +1,12 @@
 package io.herald.apps.nsqd;
 
-import io.herald.persistence.journal.FileErrors;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.FileStatus;
+import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -1,17 +1,17 @@
 package io.herald.apps.nsqd;
 
-import io.herald.protocol.name.TopicName;
-import java.util.TreeMap;
-import java.util.Map;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.apps.nsqd.NsqdFiles.Queue;
 import io.herald.broker.imports.ImportBatch.Message;
 import io.herald.broker.imports.ImportService.Target;
+import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**

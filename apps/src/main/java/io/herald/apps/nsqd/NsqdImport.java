@@ -1,6 +1,5 @@
 package io.herald.apps.nsqd;
 
-import io.herald.broker.imports.ImportService.Target;
 import io.herald.apps.nsqd.Destination.Unavailable;
 import io.herald.apps.nsqd.Inventory.Entry;
 import io.herald.broker.imports.ImportBatch;
@@ -8,9 +7,9 @@ import io.herald.broker.imports.ImportBatch.Message;
 import io.herald.broker.imports.ImportService.Disk;
 import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
+import io.herald.broker.imports.ImportService.Target;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
-import io.herald.config.ByteSize;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -62,7 +62,8 @@ public final class StartupImport implements AutoCloseable {
       // A store in the default place stays tied to nsqd's files if its path is spelled out later.
       boolean isTied =
           isDefault
-              || (store.endsWith(DEFAULT_NAME) && FileStatus.exists(above.resolve(ImportRecord.FILE)));
+              || (store.endsWith(DEFAULT_NAME)
+                  && FileStatus.exists(above.resolve(ImportRecord.FILE)));
       Path nsqd = isTied && NsqdFiles.areIn(above) ? above : store;
       if (!NsqdFiles.areIn(nsqd)) {
         return new StartupImport(store, Optional.empty(), List.of());

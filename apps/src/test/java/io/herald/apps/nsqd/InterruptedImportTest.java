@@ -57,7 +57,10 @@ class InterruptedImportTest {
 
     @Override
     public Status status(Target target) {
-      return new Status(changes.contains("create " + target), changes.contains("pause " + target), Optional.empty());
+      return new Status(
+          changes.contains("create " + target),
+          changes.contains("pause " + target),
+          Optional.empty());
     }
 
     @Override

@@ -152,7 +152,8 @@ class NsqdFilesTest {
   }
 
   @Test
-  void spellingOutTheWorkingDirectoryDoesNotAbandonTheStore(@TempDir Path other) throws IOException {
+  void spellingOutTheWorkingDirectoryDoesNotAbandonTheStore(@TempDir Path other)
+      throws IOException {
     createStore(data.resolve("data"));
     assertThatThrownBy(() -> find("--data-path=."))
         .hasMessageContaining("start with --data-path=" + data.resolve("data"));

@@ -125,7 +125,7 @@ public final class Authenticator implements AutoCloseable {
   public Optional<CompletableFuture<AuthGrant>> query(Credentials credentials) {
     // A token may have been wrapped across lines, or read from a file in UTF-16.
     String secret = credentials.token().replaceAll("[\\s\\x00]", "");
-    if (Tokens.isIn(secret) || (file.isPresent() && BearerToken.hasPrefix(secret))) {
+    if (Tokens.isIn(secret) || (file.isPresent() && BearerToken.resembles(secret))) {
       return Optional.empty();
     }
     String commonName = credentials.subject.flatMap(CertificateSubject::commonName).orElse("");

@@ -25,9 +25,9 @@ public final class BearerToken {
     return Tokens.PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
   }
 
-  /** Whether a secret looks like a token from {@link #random}. */
-  static boolean hasPrefix(String secret) {
-    return secret.startsWith(Tokens.PREFIX);
+  /** Whether a secret looks like a token from {@link #random}, even a quoted and truncated one. */
+  static boolean resembles(String secret) {
+    return secret.replaceFirst("^\\W+", "").startsWith(Tokens.PREFIX);
   }
 
   /** The hash of a token as it appears in the file: {@code sha256:} and 64 hex digits. */

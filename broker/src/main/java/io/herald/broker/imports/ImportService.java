@@ -13,8 +13,6 @@ import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
-import io.herald.broker.request.ShowConfig;
-import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
@@ -169,9 +167,8 @@ public final class ImportService {
   }
 
   /**
-   * Stores messages for a target that exists, unless they exceed its topic's size limit. The publish
-   * limit does not apply. When the
-   * stage completes, they survive a power failure.
+   * Stores messages for a target that exists, unless they exceed its topic's size limit. The
+   * publish limit does not apply. When the stage completes, they survive a power failure.
    *
    * @param key the same for each attempt to store this batch
    */
