@@ -403,7 +403,7 @@ public final class Pipe implements AutoCloseable {
 
   /** Bisects a failed batch to find the items that cause the failure. */
   private CompletionStage<Done> isolate(
-      List<Item> items, Throwable failure, int retries, List<Output.Failure> failed) {
+      List<Item> items, Throwable failure, List<Output.Failure> failed) {
     if (items.size() == 1) {
       Output.Failure only = new Output.Failure(items.get(0), described(failure), Fault.of(failure));
       settleUnstored(List.of(only), failed);
@@ -534,7 +534,7 @@ public final class Pipe implements AutoCloseable {
     }
     Fault fault = Fault.of(reason);
     if (fault == Fault.MESSAGE || (fault != Fault.DESTINATION && !isStopping)) {
-      return isolate(items, reason, retries, failed);
+      return isolate(items, reason, failed);
     }
     if (fault == Fault.SUSPECT) { // a stopping pipe has no time to isolate the item
       items.forEach(item -> failed.add(new Output.Failure(item, described(reason), fault)));

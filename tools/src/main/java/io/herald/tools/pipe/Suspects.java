@@ -13,7 +13,7 @@ import java.util.function.Function;
  */
 final class Suspects {
   private final Function<Item, String> targetOf;
-  private final Map<Item, Suspect> suspects = new IdentityHashMap<>();
+  private final IdentityHashMap<Item, Suspect> suspects = new IdentityHashMap<>();
   private final Map<String, Target> targets = new HashMap<>(); // only those that have suspects
   private long writes;
 
