@@ -3,6 +3,7 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.Restore;
 import io.herald.testkit.Await;
@@ -83,8 +84,14 @@ class MissingSegmentTest {
     return messages.stream().map(each -> Integer.valueOf(each.text().strip())).toList();
   }
 
+  /** The query fails if it meets the channels' restart after a segment has been put back. */
   private JsonNode missing() throws Exception {
-    return node.get("/verify?topic=t").findPath("missing");
+    String report =
+        Await.until(
+            "a report",
+            () -> node.text("/verify?topic=t"),
+            text -> text.contains("\"consistent\""));
+    return new ObjectMapper().readTree(report).findPath("missing");
   }
 
   @Test
