@@ -148,7 +148,8 @@ public final class NsqdImport {
   /** Fails unless every disk and every topic is known to have room for the rest of the import. */
   public void requireSpace() throws IOException {
     String alternative = imported() == 0 ? ", or let nsqd's consumers reduce the backlog" : "";
-    for (Disk disk : store.disks()) {
+    var unused = inventory(); // reading the files can take minutes, so ask for the space afterward
+    for (Disk disk : retried(destination::describe).disks()) {
       long needed = neededOn(disk);
       if (disk.availableBytes().isEmpty()) {
         throw new IOException(describe(disk, needed) + ". Start or remove that node first");
