@@ -261,7 +261,8 @@ final class Delivery {
 
   /** Restores the counters that the previous leader had. Call it after {@link #recoveredTo}. */
   void continueCounters(long startOffset) {
-    // The ledger also counts deleted messages, but not those that were emptied or skipped.
+    // Both counts of the messages for other channels can be too low. The ledger omits those that
+    // an administrator emptied or skipped, and the index omits those that retention has deleted.
     long foreign =
         Math.max(
             ledger.skippedCount() + batches.foreignCount(ledger.readOffset(), batches.readableTo()),

@@ -23,10 +23,10 @@ import java.util.function.Supplier;
  * new ones at these limits, and to all others when memory is short. Thread-safe.
  */
 public final class ConnectionLimits {
-  /** Other ports cannot close this many pending connections, which ordinary clients may have. */
+  /** A port keeps this many pending connections even when another port needs their memory. */
   private static final int PENDING_RESERVED = 16;
 
-  /** Those of all ports, because they share {@code HeapBudget.CONNECTIONS}. */
+  /** The pending connections of all ports, which share {@code HeapBudget.CONNECTIONS}. */
   private static final Supplier<PendingConnections<Source, Slot>> PENDING =
       new NodeRuntime.Local<>(PendingConnections::new);
 
