@@ -107,6 +107,7 @@
     <junit.version>5.11.4</junit.version>
     <assertj.version>3.26.3</assertj.version>
     <archunit.version>1.3.0</archunit.version>
+    <asm.version>9.9.1</asm.version>
     <json-schema-validator.version>1.5.9</json-schema-validator.version>
     <nsq-j.version>1.2</nsq-j.version>
     <playwright.version>1.64.0</playwright.version>

@@ -263,7 +263,7 @@
                     <artifactItem>
                       <groupId>org.ow2.asm</groupId>
                       <artifactId>asm</artifactId>
-                      <version>9.9.1</version>
+                      <version>${asm.version}</version>
                     </artifactItem>
                   </artifactItems>
                   <outputDirectory>${project.build.directory}/release-tools</outputDirectory>

@@ -43,12 +43,12 @@ public class NodeRuntime {
     return Timer.THREAD.schedule(task, delayNanos, NANOSECONDS);
   }
 
-  /** Blocks like {@link CompletableFuture#join}. Hold no lock that another thread may want. */
+  /** Blocks like {@link CompletableFuture#join}. */
   public <T> T await(CompletableFuture<T> future) {
     return future.join();
   }
 
-  /** Blocks for up to this long. Hold no lock that another thread may want. */
+  /** Blocks for up to this long. */
   public void pause(long nanos) {
     LockSupport.parkNanos(nanos);
   }

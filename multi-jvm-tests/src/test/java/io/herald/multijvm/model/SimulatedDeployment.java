@@ -90,6 +90,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private Tuning tuning;
   private Run run; // null until the script begins
 
+  /** The stacks of the tasks that were blocked when it was closed. */
+  String blockedTasks = "";
+
   /** A node's disk, and its process if it has one. */
   final class Machine implements Node {
     private final int index;
@@ -625,6 +628,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
 
   @Override
   public void close() {
+    blockedTasks = simulation.blockedTasks();
     for (Machine machine : running()) {
       machine.process.kill();
     }

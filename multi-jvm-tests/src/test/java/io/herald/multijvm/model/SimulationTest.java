@@ -4,16 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.HeraldOnly;
-import io.herald.multijvm.harness.WorkDirectory;
-import io.herald.multijvm.simulation.Determinism;
+import io.herald.multijvm.simulation.SimulatorJvm;
 import io.herald.testkit.Volume;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -112,21 +108,8 @@ class SimulationTest {
         .isEmpty();
   }
 
-  /** Starts a JVM; the optimizing compiler pays off only in a long run. */
   private static ChildProcess start(boolean isLong, String... jobs) throws IOException {
-    List<String> command = new ArrayList<>();
-    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(Determinism.JVM_OPTIONS);
-    command.addAll(List.of("-ea", "-XX:+UseSerialGC", "-XX:ReservedCodeCacheSize=240m"));
-    command.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"));
-    command.add("-XX:TieredStopAtLevel=" + (isLong ? 4 : 1));
-    Stream.of("model.features", "model.shrink-seconds", "model.log", "model.continue")
-        .filter(System.getProperties()::containsKey)
-        .forEach(name -> command.add("-D" + name + "=" + System.getProperty(name)));
-    command.addAll(
-        List.of("-cp", System.getProperty("java.class.path"), Simulator.class.getName()));
-    command.addAll(List.of(jobs));
-    return ChildProcess.start(command, WorkDirectory.newLog("simulation"));
+    return SimulatorJvm.start(Simulator.class, isLong, jobs);
   }
 
   private static String output(ChildProcess simulator) {

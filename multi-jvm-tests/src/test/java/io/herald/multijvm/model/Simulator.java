@@ -4,10 +4,12 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.UnsynchronizedAppenderBase;
+import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.model.Driver.Failure;
 import io.herald.multijvm.simulation.Determinism;
 import io.herald.multijvm.simulation.Simulation;
+import io.herald.multijvm.simulation.SimulatorJvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the model's scripts in the simulation, in a JVM with {@link Determinism#JVM_OPTIONS}. The
- * seed decides the script, the nodes' limits and every delay. Each argument is a job:
+ * Runs the model's scripts in the simulation, in a {@link SimulatorJvm}. The seed decides the
+ * script, the nodes' limits and every delay. Each argument is a job:
  *
  * <pre>
  *   NODES:SEED          one seed, on 1 or 3 nodes
@@ -43,6 +45,7 @@ final class Simulator {
   private final Tally tally = new Tally();
   private final Tally situations = new Tally();
   private SimulatedDeployment deployment; // null between scripts
+  private String blockedTasks; // at the end of the latest script
   private long steps;
 
   private record Result(Optional<Failure> failure, long hash, long events, long seconds) {}
@@ -82,7 +85,7 @@ final class Simulator {
         new UnsynchronizedAppenderBase<ILoggingEvent>() {
           @Override
           protected void append(ILoggingEvent event) {
-            if (deployment != null) {
+            if (deployment != null && Simulation.Host.running().isAlive()) {
               deployment.log(event);
             }
           }
@@ -145,6 +148,9 @@ final class Simulator {
     System.out.printf("FAILED %s: %s%nreplay: make simulate JOBS=%s%n", job, failure, job);
     Stream.of(failure.finding().getSuppressed())
         .forEach(cause -> cause.printStackTrace(System.out));
+    if (failure.finding().invariant == Invariant.I9_RECOVERED) {
+      System.out.print(blockedTasks);
+    }
     long end = System.nanoTime() + SHRINK_NANOS;
     Failure[] last = {failure};
     Script shrunk =
@@ -175,6 +181,7 @@ final class Simulator {
                 try {
                   return new Driver(() -> deployment, tally).run(script);
                 } finally {
+                  blockedTasks = deployment.blockedTasks;
                   deployment = null;
                 }
               });

@@ -1,29 +1,24 @@
 package io.herald.multijvm.simulation;
 
 import java.lang.reflect.Field;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Removes the JDK's own nondeterminism, which Akka and Herald would otherwise inherit. This changes
- * private fields, so it is only for a JVM that runs nothing but simulations.
+ * private fields, so it is only for a {@link SimulatorJvm}.
  */
 public final class Determinism {
-  /** The options that such a JVM needs. Identity hash codes, and so those of enums, are all 1. */
-  public static final List<String> JVM_OPTIONS =
-      List.of(
-          "-XX:+UnlockExperimentalVMOptions",
-          "-XX:hashCode=2",
-          "-XX:ActiveProcessorCount=2",
-          "-Xmx1g",
-          "--add-opens=java.base/java.lang=ALL-UNNAMED");
-
   private Determinism() {}
 
   /** Call this first in {@code main}, before the JIT compiles the old values into any code. */
   public static void install() throws ReflectiveOperationException {
+    if (!LockAgent.isInstalled()) {
+      throw new IllegalStateException(
+          "this JVM needs ASM, and a -javaagent jar with Premain-Class: "
+              + LockAgent.class.getName());
+    }
     Class<?> collections = Class.forName("java.util.ImmutableCollections");
     setStatic(collections, "SALT32L", "putLong", long.class, 1L); // the order of Set.of and Map.of
     setStatic(collections, "REVERSE", "putBoolean", boolean.class, false);

@@ -25,6 +25,9 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import scala.Function0;
 import scala.concurrent.BlockContext;
 import scala.concurrent.CanAwait;
@@ -34,8 +37,9 @@ import scala.concurrent.CanAwait;
  * take no time, and the seed decides the delays between them.
  *
  * <p>Only one thread runs at a time. A task that blocks keeps its thread and passes the queue on to
- * another, so blocking code runs unchanged, provided that it holds no lock that another task wants.
- * A JVM runs one simulation at a time.
+ * another, so blocking code runs unchanged. It may hold a monitor or a {@link ReentrantLock} that
+ * Herald's own classes have taken (see {@link LockAgent}), but no lock that another task wants
+ * inside a library. A JVM runs one simulation at a time.
  */
 public final class Simulation {
   private static final long EPOCH_NANOS =
@@ -49,6 +53,8 @@ public final class Simulation {
   private final SplittableRandom random;
   private final Queue<Event> queue = new PriorityQueue<>();
   private final List<Carrier> carriers = new ArrayList<>();
+  private final List<Carrier> holders = new ArrayList<>(); // blocked, with locks
+  private final List<Carrier> waiters = new ArrayList<>(); // for locks
   private final Deque<Carrier> idle = new ArrayDeque<>();
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final List<Throwable> failures = new ArrayList<>();
@@ -64,6 +70,11 @@ public final class Simulation {
     private static final long serialVersionUID = 1L;
   }
 
+  /** Unwinds a thread of a killed host, because another task wants one of its locks. */
+  private static final class Killed extends Error {
+    private static final long serialVersionUID = 1L;
+  }
+
   /** A task, or the resumption of a blocked thread. Its future can only be canceled. */
   private static final class Event extends CompletableFuture<Void> implements Comparable<Event> {
     long nanos;
@@ -71,6 +82,7 @@ public final class Simulation {
     Host host;
     Runnable task;
     Carrier blocked;
+    boolean unwinds;
 
     @Override
     public boolean cancel(boolean interrupts) {
@@ -148,6 +160,38 @@ public final class Simulation {
     return failures;
   }
 
+  /** The stacks of the blocked tasks of all live hosts. They must not affect the trace. */
+  public String blockedTasks() {
+    return describeBlocked(on -> on.isAlive);
+  }
+
+  private String describeBlocked(Predicate<Host> isWanted) {
+    return carriers.stream()
+        .filter(each -> each.blockedOn != null && isWanted.test(each.blockedOn))
+        .map(Carrier::describe)
+        .collect(Collectors.joining());
+  }
+
+  /** Waits until no blocked task holds a lock. {@link LockAgent} inserts the calls. */
+  public static void beforeLock(Object lock) {
+    if (Thread.currentThread() instanceof Carrier carrier) {
+      carrier.awaitLock(lock);
+      carrier.remember(lock);
+    }
+  }
+
+  /** Notes that the running task may take a lock. {@link LockAgent} inserts the calls. */
+  public static void beforeTryLock(Object lock) {
+    if (Thread.currentThread() instanceof Carrier carrier) {
+      carrier.remember(lock);
+    }
+  }
+
+  private static boolean isHeld(Object lock) {
+    return Thread.holdsLock(lock)
+        || (lock instanceof ReentrantLock explicit && explicit.isHeldByCurrentThread());
+  }
+
   /** Runs a task on a host for clients until it returns, and abandons all other tasks. */
   public <T> T run(Callable<T> main) throws Exception {
     CompletableFuture<T> result = new CompletableFuture<>();
@@ -190,7 +234,7 @@ public final class Simulation {
       }
     }
     throw new IllegalStateException(
-        "a task blocks outside the simulation: " + Arrays.toString(turn.getStackTrace()));
+        "a task blocks outside the simulation:\n" + turn.describe() + describeBlocked(any -> true));
   }
 
   private Event add(long nanos, Host on, Runnable task, Carrier blocked) {
@@ -211,15 +255,16 @@ public final class Simulation {
   private Event peek() {
     while (!queue.isEmpty() && events < EVENTS_MAX) {
       Event next = queue.element();
-      if (next.isDone() || !next.host.isAlive) {
+      if (next.isDone() || (!next.host.isAlive && !next.unwinds)) {
         queue.remove();
-      } else if (next.host.postponed != null) {
+      } else if (next.host.postponed != null && !next.unwinds) {
         next.host.postponed.add(queue.remove());
       } else {
         return next;
       }
     }
-    failures.add(0, new IllegalStateException("no end after " + events + " events"));
+    failures.add(
+        0, new IllegalStateException("no end after " + events + " events\n" + blockedTasks()));
     throw new Ended();
   }
 
@@ -243,16 +288,132 @@ public final class Simulation {
       throw new Ended();
     }
     Carrier self = turn;
-    Carrier next = peek().blocked != null ? take().blocked : idle.poll();
-    self.passTo(next == null ? new Carrier() : next);
+    Host own = host;
+    self.blockedOn = own;
+    self.forgetReleased();
+    if (!self.locks.isEmpty()) {
+      holders.add(self);
+    }
+    try {
+      Carrier next = peek().blocked != null ? take().blocked : idle.poll();
+      self.passTo(next == null ? new Carrier() : next);
+    } finally {
+      self.blockedOn = null;
+      self.isUnwinding = false;
+      holders.remove(self);
+    }
+    wakeWaiters(self);
+    if (!own.isAlive) {
+      throw new Killed();
+    }
+  }
+
+  /** They check again as soon as the holder has finished its task, or blocks again. */
+  private void wakeWaiters(Carrier holder) {
+    for (Carrier waiter : waiters) {
+      if (waiter.waitsFor == holder) {
+        waiter.waitsFor = null;
+        var unused = add(now + delay(10), waiter.blockedOn, null, waiter);
+      }
+    }
   }
 
   private final class Carrier extends Thread implements BlockContext {
+    private static final int LOCKS_MAX = 32;
+
+    /** The locks that it holds, and while it runs some that it has released. */
+    private final List<Object> locks = new ArrayList<>();
+
+    private Host blockedOn; // null unless its task is blocked
+    private Object wanted; // the lock that it waits for, if any
+    private Carrier waitsFor; // the holder of that lock, until it wakes this one
+    private boolean isUnwinding; // whether it is about to resume for that
+
     Carrier() {
       super("simulation-" + carriers.size());
       setDaemon(true);
       Determinism.number(this, carriers.size());
       carriers.add(this);
+    }
+
+    void remember(Object lock) {
+      if (locks.size() >= LOCKS_MAX) {
+        forgetReleased();
+      }
+      if (!knows(lock)) {
+        locks.add(lock);
+      }
+    }
+
+    void forgetReleased() {
+      locks.removeIf(each -> !isHeld(each));
+    }
+
+    @SuppressWarnings("ReferenceEquality") // a lock is an identity
+    private boolean knows(Object lock) {
+      for (int n = locks.size() - 1; n >= 0; n--) {
+        if (locks.get(n) == lock) {
+          return true;
+        }
+      }
+      return false;
+    }
+
+    private Carrier holderOf(Object lock) {
+      for (Carrier each : holders) {
+        if (each.knows(lock)) {
+          return each;
+        }
+      }
+      return null;
+    }
+
+    /** Whether a task that has waited for this lock is about to check again. */
+    private boolean isAwaited(Object lock) {
+      for (Carrier each : waiters) {
+        if (each.wanted == lock && each.waitsFor == null && each.blockedOn.isAlive) {
+          return true;
+        }
+      }
+      return false;
+    }
+
+    void awaitLock(Object lock) {
+      if (isAwaited(lock) && !isHeld(lock)) {
+        host.pause(delay(20)); // or a loop that takes the lock would starve the others
+      }
+      for (Carrier holder = holderOf(lock); holder != null; holder = holderOf(lock)) {
+        if (!holder.blockedOn.isAlive) { // a static lock, which a real process would not share
+          holder.unwind();
+        }
+        wanted = lock;
+        waitsFor = holder;
+        waiters.add(this);
+        try {
+          block();
+        } finally {
+          waiters.remove(this);
+          wanted = null;
+        }
+      }
+    }
+
+    private void unwind() {
+      if (!isUnwinding) {
+        isUnwinding = true;
+        add(now, blockedOn, null, this).unwinds = true;
+      }
+    }
+
+    String describe() {
+      StringBuilder text = new StringBuilder(getName());
+      text.append(" on ").append((blockedOn == null ? host : blockedOn).name);
+      if (wanted != null) {
+        text.append(" waits for a lock of ").append(wanted.getClass().getName());
+      }
+      locks.forEach(lock -> text.append(", holds ").append(lock.getClass().getName()));
+      Arrays.stream(getStackTrace()).forEach(frame -> text.append("\n\tat ").append(frame));
+      return text.append('\n').toString();
     }
 
     @Override
@@ -279,7 +440,9 @@ public final class Simulation {
       } catch (Ended end) {
         throw end;
       } catch (RuntimeException | Error failure) {
-        failures.add(failure);
+        if (event.host.isAlive) {
+          failures.add(failure);
+        }
       }
     }
 
@@ -397,6 +560,11 @@ public final class Simulation {
       return isAlive;
     }
 
+    /** The stacks of its blocked tasks. They must not affect the trace. */
+    public String blockedTasks() {
+      return describeBlocked(on -> on == this);
+    }
+
     /** Whether it is alive and not frozen. */
     public boolean isRunning() {
       return isAlive && postponed == null;
@@ -405,8 +573,9 @@ public final class Simulation {
     /** Drops all its tasks. If one of them calls this, it never returns. */
     public void kill() {
       isAlive = false;
+      holders.stream().filter(each -> each.blockedOn == this).forEach(Simulation.this::wakeWaiters);
       if (host == this) {
-        // It may hold locks that the others need to unwind, so its thread must end first.
+        // It may hold a library's locks that the others need to unwind, so it must end first.
         carriers.remove(turn);
         carriers.add(0, turn);
         block();
