@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import java.io.IOException;
@@ -106,7 +107,8 @@ public final class DataDirectory implements AutoCloseable {
       Map.of("journal", 1, "snapshots", 1, "raft", 2);
 
   // File locks are held per JVM, so a second store in the same JVM needs a separate guard.
-  private static final Map<Path, DataDirectory> HELD = new HashMap<>();
+  private static final NodeRuntime.Local<Map<Path, DataDirectory>> HELD =
+      new NodeRuntime.Local<>(HashMap::new);
 
   private final Path path;
   private final FileChannel channel;
@@ -144,7 +146,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   private static DataDirectory open(Path directory, Storage storage, Check check) {
-    synchronized (HELD) {
+    synchronized (HELD.get()) {
       try {
         if (!FileStatus.isDirectory(directory)) { // keep an existing directory's permissions
           PrivateDirectory.create(directory);
@@ -152,7 +154,7 @@ public final class DataDirectory implements AutoCloseable {
         Path path = directory.toRealPath();
         // Check this before opening the lock file. If this JVM already holds the lock, closing
         // a second channel to that file would release the lock.
-        if (HELD.containsKey(path)) {
+        if (HELD.get().containsKey(path)) {
           throw DataDirectoryException.locked(path, ownPid());
         }
         if (checkFormat(path)) {
@@ -178,7 +180,7 @@ public final class DataDirectory implements AutoCloseable {
       unlock();
       throw rejected;
     }
-    HELD.put(path, this);
+    HELD.get().put(path, this);
     return this;
   }
 
@@ -189,9 +191,9 @@ public final class DataDirectory implements AutoCloseable {
    * @throws IOException if it is not a data directory or cannot be read
    */
   static DataDirectory openToRead(Path directory) throws IOException {
-    synchronized (HELD) {
+    synchronized (HELD.get()) {
       Path path = directory.toRealPath();
-      if (HELD.containsKey(path)) {
+      if (HELD.get().containsKey(path)) {
         throw DataDirectoryException.locked(path, ownPid());
       }
       var unused = checkFormat(path);
@@ -208,7 +210,7 @@ public final class DataDirectory implements AutoCloseable {
 
   /** Reserves a directory for one store. Opens the directory if this JVM has not yet done so. */
   static DataDirectory attach(Path directory) {
-    synchronized (HELD) {
+    synchronized (HELD.get()) {
       DataDirectory held = held(directory);
       DataDirectory found = held == null ? open(directory) : held;
       found.claim();
@@ -224,14 +226,14 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   static boolean isHeld(Path directory) {
-    synchronized (HELD) {
+    synchronized (HELD.get()) {
       return held(directory) != null;
     }
   }
 
   private static DataDirectory held(Path directory) {
     try {
-      return FileStatus.exists(directory) ? HELD.get(directory.toRealPath()) : null;
+      return FileStatus.exists(directory) ? HELD.get().get(directory.toRealPath()) : null;
     } catch (IOException e) {
       throw new UncheckedIOException(
           "cannot open data directory " + directory + ": " + FileErrors.describe(e), e);
@@ -410,7 +412,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   void detach() {
-    synchronized (HELD) {
+    synchronized (HELD.get()) {
       attached = false;
     }
   }
@@ -460,8 +462,8 @@ public final class DataDirectory implements AutoCloseable {
   /** Releases the lock. Idempotent. */
   @Override
   public void close() {
-    synchronized (HELD) {
-      if (!HELD.remove(path, this)) {
+    synchronized (HELD.get()) {
+      if (!HELD.get().remove(path, this)) {
         return;
       }
       try {

@@ -1,10 +1,10 @@
 package io.herald.persistence.journal;
 
+import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +27,8 @@ final class LogDirectories {
       return;
     }
     // Rename the directory only when it is complete, so that it always has its ID file.
-    Path temporary = Files.createTempDirectory(directory.getParent(), TEMPORARY);
+    Path temporary = directory.resolveSibling(RandomName.of(TEMPORARY));
+    storage.createDirectory(temporary);
     try (Storage.File file = storage.create(temporary.resolve(EscapedName.ID_FILE))) {
       writeId(file, persistenceId);
     }
