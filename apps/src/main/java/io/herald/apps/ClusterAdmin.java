@@ -13,7 +13,7 @@ import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
-import io.herald.persistence.replicated.Replicas;
+import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,7 +44,7 @@ final class ClusterAdmin {
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
   private final ClusterView view;
-  private final Optional<Replicas> replicas;
+  private final Optional<ReplicationService> replicas;
   private final Supplier<List<String>> settingWarnings;
   private final IntFunction<List<String>> topicsInShard;
 
@@ -56,7 +56,7 @@ final class ClusterAdmin {
   /** Creates the instance; {@code replicas} is empty unless the store is replicated. */
   ClusterAdmin(
       ClusterView view,
-      Optional<Replicas> replicas,
+      Optional<ReplicationService> replicas,
       Supplier<List<String>> settingWarnings,
       IntFunction<List<String>> topicsInShard) {
     this.settingWarnings = settingWarnings;
@@ -81,11 +81,11 @@ final class ClusterAdmin {
   }
 
   Optional<String> restartReason() {
-    return replicas.flatMap(Replicas::restartReason);
+    return replicas.flatMap(ReplicationService::restartReason);
   }
 
   private ClusterLayout layout() {
-    return replicas.map(Replicas::layout).orElse(ClusterLayout.NONE);
+    return replicas.map(ReplicationService::layout).orElse(ClusterLayout.NONE);
   }
 
   /**
@@ -215,7 +215,8 @@ final class ClusterAdmin {
         store -> store.cancelRemoval(addressOf(node)).thenApply(disk -> Done.getInstance()));
   }
 
-  private <T> CompletionStage<T> ifReplicated(Function<Replicas, CompletionStage<T>> request) {
+  private <T> CompletionStage<T> ifReplicated(
+      Function<ReplicationService, CompletionStage<T>> request) {
     return replicas
         .map(request)
         .orElseGet(

@@ -27,7 +27,7 @@ import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
-import io.herald.persistence.replicated.Replicas;
+import io.herald.persistence.replicated.ReplicationService;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
@@ -76,7 +76,7 @@ final class EmbeddedNodeStore implements NodeStore {
       ActorSystem<?> system,
       EmbeddedStore store,
       Leadership leadership,
-      Optional<Replicas> replicas) {
+      Optional<ReplicationService> replicas) {
     Path directory = store.dataDirectory().path();
     long restoredMillis = RestoreMark.millis(directory);
     // With replication, detect a copied data directory even if no archive is configured.
@@ -97,15 +97,15 @@ final class EmbeddedNodeStore implements NodeStore {
         DiskSpace.of(store),
         leadership,
         replicas.map(all -> all),
-        () -> Math.max(restoredMillis, replicas.map(Replicas::restoredMillis).orElse(0L)),
+        () -> Math.max(restoredMillis, replicas.map(ReplicationService::restoredMillis).orElse(0L)),
         () -> {
           StoreHealth health = store.health();
           return replicas
-              .flatMap(Replicas::healthProblem)
+              .flatMap(ReplicationService::healthProblem)
               .or(
                   () ->
                       health.isHealthy()
-                          ? replicas.flatMap(Replicas::unavailableReason)
+                          ? replicas.flatMap(ReplicationService::unavailableReason)
                           : Optional.of(health.reason()));
         },
         archive);

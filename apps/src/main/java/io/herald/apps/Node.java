@@ -56,7 +56,7 @@ import io.herald.lookup.registry.RegistryChange;
 import io.herald.lookup.registry.TopicLayout;
 import io.herald.lookup.tcp.LookupListener;
 import io.herald.persistence.journal.DataDirectory;
-import io.herald.persistence.replicated.Replicas;
+import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -226,7 +226,7 @@ final class Node {
     ClusterTls.reconnectUnless(system, cluster::reachable);
     if (isShared()) { // a node whose settings differ must neither join Raft nor lead a shard
       awaitOthers("contacting the other nodes", cluster.checkSettings(), START_DEADLINE);
-      store.replication().ifPresent(Replicas::allowJoining);
+      store.replication().ifPresent(ReplicationService::allowJoining);
     }
   }
 

@@ -15,7 +15,7 @@ import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.journal.DataDirectory;
-import io.herald.persistence.replicated.Replicas;
+import io.herald.persistence.replicated.ReplicationService;
 import io.herald.protocol.message.VisitedSites;
 import java.io.IOException;
 import java.io.InputStream;
@@ -115,7 +115,7 @@ interface NodeStore extends ImportService.Store, AutoCloseable {
   default void agree(DataSettings settings) throws IOException {}
 
   /** Access to Raft replication; empty unless the store is replicated. */
-  default Optional<Replicas> replication() {
+  default Optional<ReplicationService> replication() {
     return Optional.empty();
   }
 

@@ -24,7 +24,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
-import io.herald.persistence.replicated.Replicas;
+import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
@@ -69,7 +69,7 @@ final class ReplicatedNodeStore implements NodeStore {
 
   private final Settings settings;
   private final DataDirectory directory;
-  private final Replicas replicas;
+  private final ReplicationService replicas;
   private EmbeddedStore store;
   private boolean isClosed;
 
@@ -96,7 +96,7 @@ final class ReplicatedNodeStore implements NodeStore {
     }
     this.settings = settings;
     this.directory = directory;
-    this.replicas = new Replicas(replicas(settings, directory.path(), keys));
+    this.replicas = new ReplicationService(replicas(settings, directory.path(), keys));
   }
 
   private static ReplicaSettings replicas(Settings settings, Path directory, ClusterKeys keys) {
@@ -247,7 +247,7 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public Optional<Replicas> replication() {
+  public Optional<ReplicationService> replication() {
     return Optional.of(replicas);
   }
 

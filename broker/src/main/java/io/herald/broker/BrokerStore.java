@@ -21,7 +21,7 @@ import java.util.function.Supplier;
  * @param eventWriter writes events without going through an actor; empty if unsupported
  * @param purge deletes all data for a persistence ID
  * @param leadership determines which node runs a topic or partition
- * @param parts the store's Raft groups; empty unless the store is replicated
+ * @param replication the store's Raft groups; empty unless the store is replicated
  * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never. A new
  *     replica learns this time before it leads a shard
  * @param trouble the last failure, or empty if the store is healthy
@@ -34,7 +34,7 @@ public record BrokerStore(
     ReadJournal journal,
     DiskSpace disk,
     Leadership leadership,
-    Optional<RaftGroups> parts,
+    Optional<RaftGroups> replication,
     LongSupplier restoredMillis,
     Supplier<Optional<String>> trouble,
     Optional<SegmentArchive> archive) {

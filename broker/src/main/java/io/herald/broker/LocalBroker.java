@@ -177,10 +177,10 @@ public final class LocalBroker implements Broker {
     this.reserve =
         new DiskReserve(
             store.disk(),
-            store.parts().map(RaftGroups::peerDisks).orElse(PeerDisks.NONE),
+            store.replication().map(RaftGroups::peerDisks).orElse(PeerDisks.NONE),
             settings.store().minFreeSpace());
-    store.parts().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
-    store.parts().ifPresent(parts -> stats.disk().slowness(parts::isDiskSlow));
+    store.replication().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
+    store.replication().ifPresent(groups -> stats.disk().slowness(groups::isDiskSlow));
     stats.busyTimes(this::busyTimes);
     shared = topicContext(inEffect, listener, knownChannels);
     startDiskKeeper();
@@ -201,7 +201,7 @@ public final class LocalBroker implements Broker {
     this.loopPublisher =
         Publisher.onLoop(system, directory, stats.traffic(), topicRequests::change);
     startSampling();
-    if (shared.archive().isConfigured() || store.parts().isPresent()) {
+    if (shared.archive().isConfigured() || store.replication().isPresent()) {
       sweepLater(new Tombstones(shared.archive(), store.purge()));
     }
   }
@@ -236,7 +236,8 @@ public final class LocalBroker implements Broker {
   }
 
   private NodeArchive nodeArchive(SegmentArchive objects) {
-    PeerArchives peers = store.parts().map(RaftGroups::peerArchives).orElse(PeerArchives.NONE);
+    PeerArchives peers =
+        store.replication().map(RaftGroups::peerArchives).orElse(PeerArchives.NONE);
     return new NodeArchive(
         objects, () -> owner(objects), peers, Materializer.matFromSystem(system), stats.archive());
   }
@@ -248,7 +249,7 @@ public final class LocalBroker implements Broker {
    */
   private long owner(SegmentArchive objects) {
     long restoredMillis = store.restoredMillis().getAsLong();
-    RaftGroups cluster = store.parts().orElse(null);
+    RaftGroups cluster = store.replication().orElse(null);
     return cluster == null
         ? ObjectKeys.owner(objects.directoryId(), restoredMillis)
         : ObjectKeys.owner(
@@ -295,7 +296,7 @@ public final class LocalBroker implements Broker {
     return new BusyTimes(
         loops.busyTimes(),
         store.eventWriter().flatMap(EventWriter::commitTime),
-        store.parts().map(RaftGroups::busyTimes).orElse(List.of()));
+        store.replication().map(RaftGroups::busyTimes).orElse(List.of()));
   }
 
   /** Starts the actor that monitors free disk space. It must run before any partition starts. */
@@ -690,7 +691,7 @@ public final class LocalBroker implements Broker {
   @Override
   public Optional<ReplicaReport> compareReplicas(boolean isNew) {
     shards.requireStarted();
-    return store.parts().map(parts -> parts.compareReplicas(isNew));
+    return store.replication().map(groups -> groups.compareReplicas(isNew));
   }
 
   @Override

@@ -226,7 +226,7 @@ final class ConnectionGuard
     }
 
     private HttpRequest begin(HttpRequest request) {
-      connection.served();
+      connection.onRequestHead();
       rejected.received(request);
       answering = true;
       cancellation = connection.watch().begin(request.entity().isStrict());
@@ -357,7 +357,7 @@ final class ConnectionGuard
         ChunkStreamPart part = grab(in);
         bytes += part.data().size();
         newBytes += part.data().size();
-        connection.hasBody();
+        connection.onBodyChunk();
         if (isClosed(out)) {
           return;
         }
@@ -373,7 +373,7 @@ final class ConnectionGuard
 
       @Override
       public void onUpstreamFinish() {
-        connection.hasBody();
+        connection.onBodyChunk();
         connection.watch().bodyEnded();
         complete(out);
       }
@@ -390,7 +390,7 @@ final class ConnectionGuard
       @Override
       public void onDownstreamFinish(Throwable cause) {
         asked = false;
-        connection.hasBody();
+        connection.onBodyChunk();
       }
     }
   }

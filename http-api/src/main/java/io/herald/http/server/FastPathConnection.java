@@ -189,7 +189,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   }
 
   private void publish() {
-    connection.served();
+    connection.onRequestHead();
     cancellation = connection.watch().begin(true);
     isAnswering = true;
     turns++;

@@ -288,7 +288,7 @@ public final class HttpConnection {
   }
 
   /** Records that the head of a request has arrived. */
-  void served() {
+  void onRequestHead() {
     servedAt = now();
     hasAsked = true;
     bodyDue = NEVER;
@@ -317,7 +317,7 @@ public final class HttpConnection {
   }
 
   /** Records that the next part of the body, or its end, has arrived. */
-  void hasBody() {
+  void onBodyChunk() {
     bodyDue = NEVER;
   }
 

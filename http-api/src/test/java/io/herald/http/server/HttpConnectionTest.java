@@ -44,13 +44,13 @@ class HttpConnectionTest {
   @Test
   void aClientKeepsTheNodeWaitingUntilItHasSentAWholeRequest() {
     assertThat(connection.waitedNanos()).as("nothing yet").isPositive();
-    connection.served();
+    connection.onRequestHead();
     assertThat(connection.waitedNanos()).as("a head").isNegative();
     connection.awaitBody(0);
     assertThat(connection.waitedNanos()).as("no body").isPositive();
     assertGrants(2_000_000L, () -> connection.awaitBody(1));
     assertGrants(2_000_000_000L, () -> connection.awaitBody(1_000_000));
-    connection.hasBody();
+    connection.onBodyChunk();
     assertThat(connection.waitedNanos()).as("a whole request").isLessThan(-2_000_000_000L);
     assertGrants(2_000_000_000L, connection::answered);
   }

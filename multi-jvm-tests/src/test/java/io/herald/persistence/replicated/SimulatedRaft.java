@@ -5,6 +5,7 @@ import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.runtime.RaftBusyTimes;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
@@ -235,7 +236,7 @@ public final class SimulatedRaft {
     }
 
     @Override
-    public List<String> allIds(EmbeddedStore.Blocking<List<String>> here) throws IOException {
+    public List<String> allIds(IoCallable<List<String>> here) throws IOException {
       return here.run();
     }
 

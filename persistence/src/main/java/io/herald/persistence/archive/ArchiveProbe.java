@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import akka.Done;
+import io.herald.common.file.IoCallable;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ObjectStore.Content;
 import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.archive.SegmentArchive.Access;
 import io.herald.persistence.archive.SegmentArchive.Permission;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.partition.ArchivedCopy;
 import java.io.ByteArrayInputStream;
@@ -112,7 +112,7 @@ final class ArchiveProbe {
 
   /** Runs a request. If it fails, records the failure and completes with 0. */
   private CompletableFuture<Integer> attempt(
-      Permission permission, Map<Permission, Throwable> failures, Blocking<Integer> request) {
+      Permission permission, Map<Permission, Throwable> failures, IoCallable<Integer> request) {
     return workers
         .submit(request)
         .exceptionally(

@@ -8,6 +8,7 @@ import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.file.IoCallable;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ArchiveOwner.CopyListener;
@@ -15,7 +16,6 @@ import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.archive.ObjectStore.Page;
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.EmbeddedStore;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.LogBundle;
 import io.herald.persistence.journal.LogBundleReader;
@@ -391,7 +391,7 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   private <T> CompletionStage<T> run(
-      Workers workers, Operation operation, String key, Blocking<T> work) {
+      Workers workers, Operation operation, String key, IoCallable<T> work) {
     return reported(operation, key, workers.submit(work));
   }
 

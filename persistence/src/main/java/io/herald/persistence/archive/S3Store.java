@@ -1,10 +1,10 @@
 package io.herald.persistence.archive;
 
+import io.herald.common.file.IoCallable;
 import io.herald.config.ArchiveSettings;
 import io.herald.config.ArchiveSettings.Bucket;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive.Listed;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.EOFException;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -234,7 +234,7 @@ final class S3Store implements ObjectStore {
     return new Listed(object.key().substring(bucket.prefix().length()), object.size());
   }
 
-  private static <T> T call(Blocking<T> request) throws IOException {
+  private static <T> T call(IoCallable<T> request) throws IOException {
     try {
       return request.run();
     } catch (S3Exception e) {

@@ -2,8 +2,8 @@ package io.herald.persistence.archive;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.file.IoCallable;
 import io.herald.common.text.GoDuration;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
@@ -54,7 +54,7 @@ final class Workers {
   }
 
   /** Queues a call. If the returned future is canceled first, the call does not start. */
-  <T> CompletableFuture<T> submit(Blocking<T> work) {
+  <T> CompletableFuture<T> submit(IoCallable<T> work) {
     var call = new Call<>(work);
     call.watch();
     Future<?> queued = pool.submit(call);
@@ -126,14 +126,14 @@ final class Workers {
   }
 
   private final class Call<T> implements Runnable {
-    private final Blocking<T> work;
+    private final IoCallable<T> work;
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private volatile long ownProgressNanos = NodeClock.monotonicNanos();
     private volatile boolean isStarted;
     private volatile Runnable abort = () -> {};
     private volatile Future<?> check;
 
-    Call(Blocking<T> work) {
+    Call(IoCallable<T> work) {
       this.work = work;
     }
 

@@ -2,7 +2,7 @@ package io.herald.persistence.journal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -36,7 +36,7 @@ public final class Backup extends InputStream {
 
   private static final byte[] END = {0, 0};
 
-  private final Blocking<List<Part>> source;
+  private final IoCallable<List<Part>> source;
   private final Queue<Part> unread = new ArrayDeque<>();
   private final CRC32C checksum = new CRC32C();
   private List<Part> parts = List.of();
@@ -83,7 +83,7 @@ public final class Backup extends InputStream {
   }
 
   /** Creates a backup whose first read calls {@code source}, which must run {@link #checkpoint}. */
-  public Backup(Blocking<List<Part>> source) {
+  public Backup(IoCallable<List<Part>> source) {
     this.source = source;
     this.page = ByteBuffer.allocate(Long.BYTES + Integer.BYTES);
     page.putLong(MAGIC).putInt(DataDirectory.FORMAT).flip();

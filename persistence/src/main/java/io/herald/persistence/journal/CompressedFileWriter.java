@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.common.file.IoCallable;
 import io.herald.persistence.journal.CompressedFile.Frame;
 import io.herald.persistence.journal.CompressedFile.Summary;
 import java.io.IOException;
@@ -89,10 +90,10 @@ final class CompressedFileWriter {
    *
    * @param summary the result of {@link #measure}, with which the file starts
    */
-  static EmbeddedStore.Blocking<ByteBuffer> pieces(
+  static IoCallable<ByteBuffer> pieces(
       Storage.File original, String persistenceId, Summary summary) {
     var writer = new CompressedFileWriter(LogFile.salt(persistenceId, summary.firstSequenceNr()));
-    return new EmbeddedStore.Blocking<>() {
+    return new IoCallable<>() {
       private boolean isStarted;
       private boolean isEnded;
 

@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -59,7 +59,7 @@ public final class DiskTimer {
   }
 
   /** Runs an operation on this thread, and returns its result. */
-  public <T> T call(String name, Path path, Blocking<T> work) throws IOException {
+  public <T> T call(String name, Path path, IoCallable<T> work) throws IOException {
     Operation operation = begin(name, path);
     try (operation) {
       return work.run();

@@ -9,6 +9,7 @@ import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Durability;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -316,7 +317,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /** Marks a log as damaged because other nodes have events up to a higher sequence number. */
-  public void lacks(String persistenceId, long sequenceNr) {
+  public void markIncomplete(String persistenceId, long sequenceNr) {
     damaged.reject(persistenceId);
     damaged.add(persistenceId, sequenceNr, "other nodes have events up to " + sequenceNr);
   }
@@ -363,10 +364,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
           }
           return hasNewFiles;
         });
-  }
-
-  public interface Blocking<T> {
-    T run() throws IOException;
   }
 
   /**
@@ -636,16 +633,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
   }
 
-  <T> CompletableFuture<T> async(Blocking<T> work) {
+  <T> CompletableFuture<T> async(IoCallable<T> work) {
     return async(work, executor);
   }
 
-  private static <T> CompletableFuture<T> async(Blocking<T> work, Executor executor) {
+  private static <T> CompletableFuture<T> async(IoCallable<T> work, Executor executor) {
     return CompletableFuture.supplyAsync(() -> run(work), executor);
   }
 
   /** Runs an operation inside a future; an IOException fails the future. */
-  private static <T> T run(Blocking<T> work) {
+  private static <T> T run(IoCallable<T> work) {
     try {
       return work.run();
     } catch (IOException e) {

@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Durability;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.EOFException;
@@ -800,7 +801,7 @@ final class EventLog {
   }
 
   /** Runs a task while no file of this log can be deleted. Returns 0 if the log has been purged. */
-  long withDeletionLock(EmbeddedStore.Blocking<Long> task) throws IOException {
+  long withDeletionLock(IoCallable<Long> task) throws IOException {
     synchronized (deletion) {
       return purged ? 0 : task.run();
     }

@@ -2,9 +2,9 @@ package io.herald.persistence.journal;
 
 import akka.actor.ClassicActorSystemProvider;
 import akka.actor.ExtendedActorSystem;
+import io.herald.common.file.IoCallable;
 import io.herald.persistence.journal.CompressedFile.Summary;
 import io.herald.persistence.journal.CompressedFileWriter.DamagedException;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -125,7 +125,7 @@ public final class LogBundle implements AutoCloseable {
 
   /** Streams the bundle from its start. This invalidates earlier streams. */
   public InputStream stream() {
-    Queue<Blocking<ByteBuffer>> sources = new ArrayDeque<>();
+    Queue<IoCallable<ByteBuffer>> sources = new ArrayDeque<>();
     var table = ByteBuffer.allocate(parts.size() * ENTRY_BYTES + TRAILER_BYTES);
     for (Part part : parts) {
       sources.add(
@@ -140,8 +140,8 @@ public final class LogBundle implements AutoCloseable {
     return new Pieces(sources);
   }
 
-  private static Blocking<ByteBuffer> copy(Part part) {
-    return new Blocking<>() {
+  private static IoCallable<ByteBuffer> copy(Part part) {
+    return new IoCallable<>() {
       private final ByteBuffer buffer = ByteBuffer.allocate(COPY_BYTES);
       private long position;
 
@@ -166,10 +166,10 @@ public final class LogBundle implements AutoCloseable {
 
   /** Concatenates the buffers from several sources. A source returns null at its end. */
   private static final class Pieces extends InputStream {
-    private final Queue<Blocking<ByteBuffer>> sources;
+    private final Queue<IoCallable<ByteBuffer>> sources;
     private ByteBuffer piece;
 
-    Pieces(Queue<Blocking<ByteBuffer>> sources) {
+    Pieces(Queue<IoCallable<ByteBuffer>> sources) {
       this.sources = sources;
     }
 

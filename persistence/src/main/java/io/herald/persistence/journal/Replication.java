@@ -1,7 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -30,5 +30,5 @@ public interface Replication {
    *
    * @param here lists the persistence IDs on this node
    */
-  List<String> allIds(Blocking<List<String>> here) throws IOException;
+  List<String> allIds(IoCallable<List<String>> here) throws IOException;
 }

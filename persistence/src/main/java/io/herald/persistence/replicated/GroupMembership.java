@@ -1,19 +1,19 @@
 package io.herald.persistence.replicated;
 
+import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.ReplicaRestarter;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.GroupKeys;
 import io.herald.persistence.replicated.raft.LocalReplica;
@@ -79,7 +79,7 @@ record GroupMembership(
   }
 
   /** See {@link io.herald.persistence.journal.Replication#allIds}. */
-  List<String> allIds(Blocking<List<String>> here) throws IOException {
+  List<String> allIds(IoCallable<List<String>> here) throws IOException {
     if (leadership.shards() == 0) {
       return here.run();
     }
@@ -108,12 +108,14 @@ record GroupMembership(
   /** Fetches a group's persistence IDs from its leader, or else from any member that responds. */
   private List<String> idsElsewhere(LocalReplica group) throws IOException {
     var silent = new IOException("no replica of one of the Raft groups is responding");
-    List<GroupStatus> known = parts(statuses.trusted(), group);
+    List<ReplicaStatus> known = replicas(statuses.trusted(), group);
     if (known.isEmpty()) { // poll again, so that stale statuses cannot hide a group
-      known = parts(statuses.fetch(identity.map().assignment().of(group.number())), group);
+      known = replicas(statuses.fetch(identity.map().assignment().of(group.number())), group);
     }
     Stream<RaftMember> members =
-        known.stream().filter(part -> part.hasMember(part.self())).map(GroupStatus::self);
+        known.stream()
+            .filter(replica -> replica.hasMember(replica.self()))
+            .map(ReplicaStatus::self);
     for (RaftMember node : Stream.concat(group.leader().stream(), members).distinct().toList()) {
       try {
         return new RemoteReplica(group.group(), node).ids();
@@ -145,8 +147,9 @@ record GroupMembership(
                 .isPresent());
   }
 
-  private static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, LocalReplica group) {
-    return NodeStatus.parts(answers, group.group().definition().id());
+  private static List<ReplicaStatus> replicas(
+      Map<Endpoint, NodeStatus> answers, LocalReplica group) {
+    return NodeStatus.replicas(answers, group.group().definition().id());
   }
 
   /** Whether every group that this node needs has a leader. */
@@ -188,7 +191,7 @@ record GroupMembership(
           .limit(survey.map().groups().size())
           .forEach(
               group -> {
-                group.observe(survey.parts(group.number()));
+                group.observe(survey.replicas(group.number()));
                 group
                     .group()
                     .observe(
@@ -204,7 +207,7 @@ record GroupMembership(
     for (LocalReplica group : groups) {
       try {
         if (group.isSuperseded()) {
-          group.succeed();
+          group.switchToRecoveredGroup();
         }
         restarter.maintain(group);
         DiskIdentity own = identity.current();
@@ -217,13 +220,13 @@ record GroupMembership(
           store.syncAll(); // the recovered group has no Raft log to replay after a crash
           identity.update(DiskIdentity::claimingRecovered);
         }
-        group.found();
-        List<GroupStatus> others = parts(statuses.trusted(), group);
+        group.bootstrap();
+        List<ReplicaStatus> others = replicas(statuses.trusted(), group);
         group.update(
             others,
             () ->
-                parts(
-                    statuses.fetch(others.stream().map(part -> part.self().node()).toList()),
+                replicas(
+                    statuses.fetch(others.stream().map(replica -> replica.self().node()).toList()),
                     group));
         if (group.isMember()) {
           removeSurplus(group);
@@ -269,7 +272,7 @@ record GroupMembership(
       return false;
     }
     Map<Endpoint, NodeStatus> answers = statuses.fetch(nodes);
-    return parts(answers, group).stream().map(GroupStatus::self).toList().containsAll(others)
+    return replicas(answers, group).stream().map(ReplicaStatus::self).toList().containsAll(others)
         && answers.values().stream()
             .allMatch(its -> its.healthIn(group.group().definition()).condition().canLead());
   }
@@ -285,7 +288,7 @@ record GroupMembership(
     LocalReplica group = awaited.get();
     Optional<RaftMember> leader = group.leader();
     if (leader.equals(Optional.of(self()))) { // this node is the group's only member
-      List<Endpoint> others = new ArrayList<>(nodes().size() > 1 ? nodes() : settings.members());
+      List<Endpoint> others = new ArrayList<>(nodes().size() > 1 ? nodes() : settings.seeds());
       others.remove(settings.self());
       return "Waiting until "
           + Admission.names(others, " or ")
@@ -296,6 +299,6 @@ record GroupMembership(
         .orElseGet(
             () ->
                 Admission.whyNoLeader(
-                    own, group.number(), group.members(), settings.members(), answers));
+                    own, group.number(), group.members(), settings.seeds(), answers));
   }
 }

@@ -7,13 +7,13 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreCopy;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Recovery;
 import io.herald.persistence.replicated.membership.Removal;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.RemoteReplica;
 import io.herald.persistence.replicated.raft.transport.StatusExchange;
@@ -114,7 +114,7 @@ record OperatorRequests(
   }
 
   private Endpoint controllerAddress() throws IOException {
-    Optional<GroupStatus> leader = survey.get().leader(KeySpace.METADATA);
+    Optional<ReplicaStatus> leader = survey.get().leader(KeySpace.METADATA);
     Optional<String> problem = members.leadership().unavailableReason(KeySpace.METADATA);
     if (leader.isEmpty() && problem.isPresent()) {
       throw new IllegalStateException("the members cannot be changed. " + problem.get());

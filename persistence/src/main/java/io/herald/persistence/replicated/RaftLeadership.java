@@ -172,7 +172,7 @@ final class RaftLeadership implements Leadership {
 
   void start(PeerStatuses others) {
     statuses = others;
-    Replicas.repeat(thread, 0, POLL_MILLIS, this::poll);
+    ReplicationService.repeat(thread, 0, POLL_MILLIS, this::poll);
   }
 
   /** Starts tracking any new groups. Raft must have started, and calls must not overlap. */

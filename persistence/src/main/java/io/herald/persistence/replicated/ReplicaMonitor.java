@@ -3,11 +3,11 @@ package io.herald.persistence.replicated;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.NodeHealth.Condition;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RaftState;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
@@ -75,7 +75,7 @@ final class ReplicaMonitor {
               group.number(),
               (number, known) ->
                   known != null && known.id.equals(id) ? known : new Replica(group, id, isServing));
-      measured.add(replica.measure(NodeStatus.parts(answers, id), own.hasSickDisk()));
+      measured.add(replica.measure(NodeStatus.replicas(answers, id), own.hasSickDisk()));
       replica.problem.ifPresent(behind::add);
     }
     statuses = List.copyOf(measured);
@@ -118,16 +118,16 @@ final class ReplicaMonitor {
       this.group = group;
     }
 
-    ReplicaSummary measure(List<GroupStatus> others, boolean hasSickDisk) {
+    ReplicaSummary measure(List<ReplicaStatus> others, boolean hasSickDisk) {
       long now = System.nanoTime();
-      Optional<GroupStatus> own = group.part();
+      Optional<ReplicaStatus> own = group.status();
       RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
-      isVoter = own.map(part -> part.hasMember(part.self())).orElse(false);
+      isVoter = own.map(status -> status.hasMember(status.self())).orElse(false);
       Admission.leader(others)
-          .map(part -> part.members().stream().map(RaftMember::node).anyMatch(self::equals))
+          .map(status -> status.members().stream().map(RaftMember::node).anyMatch(self::equals))
           .ifPresent(isListed -> isListedByLeader = isListed);
-      own.ifPresent(part -> lag.onCommitted(part.committed(), part.leads(), now));
-      others.forEach(part -> lag.onCommitted(part.committed(), part.leads(), now));
+      own.ifPresent(status -> lag.onCommitted(status.committed(), status.leads(), now));
+      others.forEach(status -> lag.onCommitted(status.committed(), status.leads(), now));
       long nowApplied = group.isSuspended() ? applied : raft.applied();
       lag.onApplied(nowApplied, now);
       if (group.machine().filter(ReplicaStateMachine::isCopying).isPresent()) {
@@ -151,7 +151,7 @@ final class ReplicaMonitor {
           isVoter ? raft.role() : "learner",
           raft.term(),
           leader,
-          own.map(GroupStatus::committed).orElse(-1L),
+          own.map(ReplicaStatus::committed).orElse(-1L),
           lag.entries(),
           elections,
           isInSync && !hasSickDisk,

@@ -4,10 +4,10 @@ import static io.herald.persistence.archive.ArchiveContract.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.common.file.IoCallable;
 import io.herald.config.Settings;
 import io.herald.persistence.archive.ObjectStore.Content;
 import io.herald.persistence.archive.ObjectStore.Digest;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.testkit.Await;
 import io.herald.testkit.S3Server;
 import io.herald.testkit.tls.KeyKind;
@@ -40,7 +40,7 @@ class StalledServerTest {
 
   private final Workers workers = new Workers("stalled", 1, Await.shortTimeout());
 
-  private void assertTimesOut(Blocking<?> call) throws InterruptedException {
+  private void assertTimesOut(IoCallable<?> call) throws InterruptedException {
     var returned = new CountDownLatch(1);
     CompletableFuture<?> result =
         workers.submit(

@@ -1,8 +1,8 @@
 package io.herald.persistence.journal;
 
 import akka.Done;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Durability;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -46,7 +46,7 @@ final class RawStore implements AutoCloseable {
           }
 
           @Override
-          public List<String> allIds(Blocking<List<String>> here) throws IOException {
+          public List<String> allIds(IoCallable<List<String>> here) throws IOException {
             return here.run();
           }
         };

@@ -8,8 +8,8 @@ import akka.Done;
 import akka.actor.ActorRef;
 import akka.persistence.JournalProtocol;
 import akka.testkit.javadsl.TestKit;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Durability;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ class ReplicatedJournalTest implements Replication {
   }
 
   @Override
-  public List<String> allIds(Blocking<List<String>> here) throws IOException {
+  public List<String> allIds(IoCallable<List<String>> here) throws IOException {
     return here.run();
   }
 

@@ -46,7 +46,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
 
   private final FaultyStorage disk = new FaultyStorage();
   private final DataDirectory data;
-  private final Replicas replicas; // null: there are no others
+  private final ReplicationService replicas; // null: there are no others
   private final ActorSystem<Void> system;
   private final EventWriter writer;
   private final Map<Integer, LeaderEpoch> epochs = new ConcurrentHashMap<>();
@@ -140,7 +140,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       throws IOException {
     this(
         directory,
-        new Replicas(
+        new ReplicationService(
             new ReplicaSettings(
                 "test",
                 self,
@@ -206,7 +206,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
     return new Machine(directory, null);
   }
 
-  private Machine(Path directory, Replicas replicas) throws IOException {
+  private Machine(Path directory, ReplicationService replicas) throws IOException {
     this.data = DataDirectory.open(directory);
     this.replicas = replicas;
     system =
@@ -235,7 +235,7 @@ herald.embedded-store.durability = process
     return disk;
   }
 
-  Replicas replicas() {
+  ReplicationService replicas() {
     return replicas;
   }
 

@@ -458,7 +458,7 @@ class ReplicaMembersTest extends ThreeMachines {
     Path identity = directory.resolve("node1/raft/membership.json"); // it is no longer a member
     Files.writeString(identity, identity(1).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);
-    machines[1].store().lacks(ID, 2);
+    machines[1].store().markIncomplete(ID, 2);
     machines[1].replicas().checkDisks();
 
     assertThat(machines[1].replicas().remove(members.get(0)))

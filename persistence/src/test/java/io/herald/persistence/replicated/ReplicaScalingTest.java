@@ -42,7 +42,7 @@ class ReplicaScalingTest extends ThreeMachines {
 
     List<Integer> hosts = IntStream.range(0, 6).filter(i -> has(i, idIn(1))).boxed().toList();
     int asked = IntStream.range(0, 6).filter(i -> !hosts.contains(i)).findFirst().orElseThrow();
-    Replicas replicas = machines[asked].replicas();
+    ReplicationService replicas = machines[asked].replicas();
     Set<Endpoint> lost = Set.of(members.get(hosts.get(0)), members.get(hosts.get(1)));
     Endpoint survivor = members.get(hosts.get(2));
     stop(hosts.get(0));

@@ -173,7 +173,7 @@ class ReplicasTest extends ThreeMachines {
     machines[0].disk().fullAfter(0);
     store(2, "two");
     store(3, "three");
-    Replicas full = machines[0].replicas();
+    ReplicationService full = machines[0].replicas();
     Await.until("another machine leads", () -> home(ID) != 0);
     assertThat(trouble(full)).get().asString().contains("damaged");
 
@@ -269,7 +269,7 @@ class ReplicasTest extends ThreeMachines {
   }
 
   /** Its problem, ignoring elections, which a busy machine can trigger at any time. */
-  private static Optional<String> trouble(Replicas replicas) {
+  private static Optional<String> trouble(ReplicationService replicas) {
     return Await.until(
         "all groups have leaders",
         replicas::unavailableReason,
@@ -280,7 +280,7 @@ class ReplicasTest extends ThreeMachines {
   void aMachineThatStoppedReplicatingStillKnowsTheLeaders() throws Exception {
     store(1, "one");
     lead(0);
-    Replicas broken = machines[0].replicas();
+    ReplicationService broken = machines[0].replicas();
     broken.onConflict("of a test");
     assertThat(broken.unavailableReason())
         .get()
@@ -466,7 +466,7 @@ class ReplicasTest extends ThreeMachines {
     store(1, "one");
     int leader = home(ID);
     int follower = (leader + 1) % machines.length;
-    Replicas replicas = machines[follower].replicas();
+    ReplicationService replicas = machines[follower].replicas();
     Await.until("it is in sync", () -> isInSync(follower) && replicas.lagReason().isEmpty());
 
     awaitEvents(

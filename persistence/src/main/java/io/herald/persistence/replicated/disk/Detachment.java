@@ -2,9 +2,9 @@ package io.herald.persistence.replicated.disk;
 
 import akka.Done;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.IoCallable;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.journal.RestoreMark;
@@ -56,7 +56,7 @@ public final class Detachment {
         }
 
         @Override
-        public List<String> allIds(Blocking<List<String>> here) throws IOException {
+        public List<String> allIds(IoCallable<List<String>> here) throws IOException {
           return here.run();
         }
       };

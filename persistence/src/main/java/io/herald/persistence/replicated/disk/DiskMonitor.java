@@ -7,11 +7,11 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.membership.DiskStatus;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.persistence.replicated.status.PeerDisks;
@@ -211,9 +211,9 @@ public final class DiskMonitor implements PeerDisks {
       polled
           .flatMap(last -> last.of(group.number()))
           .ifPresent(last -> reports.put(group.number(), last));
-      Optional<GroupStatus> part = group.part();
-      if (part.isPresent()) {
-        var now = new Committed(0, part.get().committed(), System.nanoTime());
+      Optional<ReplicaStatus> replica = group.status();
+      if (replica.isPresent()) {
+        var now = new Committed(0, replica.get().committed(), System.nanoTime());
         long index = committed.merge(group, now, Committed::then).older();
         List<ReplicaDisk> copies = copies(group, answers, index);
         wasOtherShort |=
@@ -251,11 +251,11 @@ public final class DiskMonitor implements PeerDisks {
       LocalReplica group, Map<Endpoint, NodeStatus> answers, long index) {
     List<ReplicaDisk> copies = new ArrayList<>();
     List<RaftMember> others = group.others();
-    for (GroupStatus part : NodeStatus.parts(answers, group.group().definition().id())) {
-      Endpoint node = part.self().node();
-      boolean keepsUp = part.committed() >= index;
+    for (ReplicaStatus replica : NodeStatus.replicas(answers, group.group().definition().id())) {
+      Endpoint node = replica.self().node();
+      boolean keepsUp = replica.committed() >= index;
       disk(answers, node)
-          .filter(any -> others.contains(part.self()))
+          .filter(any -> others.contains(replica.self()))
           .map(disk -> disk.level(node))
           .ifPresent(level -> copies.add(new ReplicaDisk(level, keepsUp)));
     }

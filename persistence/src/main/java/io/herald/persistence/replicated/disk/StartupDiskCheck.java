@@ -179,7 +179,7 @@ public record StartupDiskCheck(
         first.status(settings.cluster(), settings.zone(), Optional.empty(), List.of(), Set.of());
     var lines = new LogLimit(Duration.ofSeconds(10));
     while (true) {
-      List<Endpoint> seeds = settings.members();
+      List<Endpoint> seeds = settings.seeds();
       Admission.Entry entry = Admission.enter(own, true, seeds, statuses.pollTransitively(seeds));
       if (entry.isFatal()) {
         throw new IllegalStateException(entry.reason());
@@ -198,7 +198,7 @@ public record StartupDiskCheck(
   /** The seeds and all registered nodes, because every seed may have left the cluster. */
   private List<Endpoint> nodes(Optional<DiskIdentity> stored) {
     return Stream.concat(
-            settings.members().stream(),
+            settings.seeds().stream(),
             stored.flatMap(DiskIdentity::map).stream()
                 .flatMap(map -> map.nodes().stream())
                 .map(Assignment.Node::address))

@@ -112,8 +112,8 @@ public final class Admission {
         return Entry.fatal(bothHaveData(node));
       }
       return cluster.founders().contains(own.self())
-              || parts(cluster, others.values())
-                  .anyMatch(part -> part.leads() && part.number() == KeySpace.METADATA)
+              || replicas(cluster, others.values())
+                  .anyMatch(replica -> replica.leads() && replica.number() == KeySpace.METADATA)
           ? Entry.into(cluster)
           : Entry.waiting(
               "This node will join once the cluster that %s belongs to has a leader. %s"
@@ -243,18 +243,19 @@ public final class Admission {
    */
   public static Step next(
       RaftMember self,
-      Optional<GroupStatus> own,
-      Collection<GroupStatus> others,
+      Optional<ReplicaStatus> own,
+      Collection<ReplicaStatus> others,
       boolean isWanted) {
     if (own.isPresent() && own.get().hasMember(self)) {
       return others.stream().anyMatch(other -> other.excludes(self, own.get()))
           ? Step.LEAVE
           : Step.STAY;
     }
-    long term = own.map(part -> part.content().lastTerm()).orElse(0L);
+    long term = own.map(replica -> replica.content().lastTerm()).orElse(0L);
     // Ignore a leader from an older term. It cannot know whether the current leader
     // relies on this replica.
-    Optional<GroupStatus> leader = leader(others).filter(part -> part.content().lastTerm() >= term);
+    Optional<ReplicaStatus> leader =
+        leader(others).filter(replica -> replica.content().lastTerm() >= term);
     if (leader.isEmpty()) {
       return Step.WAIT;
     } else if (own.isEmpty() && !leader.get().hasReleased(self)) {
@@ -290,14 +291,14 @@ public final class Admission {
   public static boolean hasLostEntries(
       RaftMember self, Predicate<UUID> group, long last, Collection<NodeStatus> others) {
     return others.stream()
-        .flatMap(other -> other.parts().stream())
-        .anyMatch(part -> group.test(part.id()) && part.hasConfirmed(self, last + 1));
+        .flatMap(other -> other.replicas().stream())
+        .anyMatch(replica -> group.test(replica.id()) && replica.hasConfirmed(self, last + 1));
   }
 
-  private static Stream<GroupStatus> parts(Cluster cluster, Collection<NodeStatus> others) {
+  private static Stream<ReplicaStatus> replicas(Cluster cluster, Collection<NodeStatus> others) {
     return others.stream()
         .filter(other -> other.cluster().equals(Optional.of(cluster)))
-        .flatMap(other -> other.parts().stream());
+        .flatMap(other -> other.replicas().stream());
   }
 
   /**
@@ -315,10 +316,10 @@ public final class Admission {
   }
 
   /** The leader of a group. If two nodes claim to lead, the one with the higher commit index. */
-  public static Optional<GroupStatus> leader(Collection<GroupStatus> parts) {
-    return parts.stream()
-        .filter(GroupStatus::leads)
-        .max(Comparator.comparingLong(GroupStatus::committed));
+  public static Optional<ReplicaStatus> leader(Collection<ReplicaStatus> replicas) {
+    return replicas.stream()
+        .filter(ReplicaStatus::leads)
+        .max(Comparator.comparingLong(ReplicaStatus::committed));
   }
 
   /** Whether the group's configuration still lists this node under its old disk ID. */
@@ -378,9 +379,9 @@ public final class Admission {
     return Stream.concat(
             Stream.of(known),
             answers.values().stream()
-                .flatMap(answer -> answer.parts().stream())
-                .filter(part -> part.number() == number)
-                .map(GroupStatus::members))
+                .flatMap(answer -> answer.replicas().stream())
+                .filter(replica -> replica.number() == number)
+                .map(ReplicaStatus::members))
         .filter(each -> !each.isEmpty())
         .findFirst()
         .orElseGet(() -> seeds.stream().map(seed -> new RaftMember("", seed)).toList());

@@ -143,12 +143,12 @@ public record DiskIdentity(
       String name,
       String zone,
       Optional<DiskStatus> disk,
-      List<GroupStatus> parts,
+      List<ReplicaStatus> replicas,
       Set<Integer> quarantined) {
     boolean belongs =
         !quarantined.isEmpty()
             || bootstraps()
-            || parts.stream().anyMatch(part -> !part.members().isEmpty())
+            || replicas.stream().anyMatch(replica -> !replica.members().isEmpty())
             || map.filter(known -> known.hasRegistered(self)).isPresent();
     return new NodeStatus(
         name,
@@ -161,7 +161,7 @@ public record DiskIdentity(
         map,
         claims,
         recovering,
-        parts,
+        replicas,
         quarantined,
         NodeStatus.Activity.NONE,
         contactedBy.filter(nodes -> !belongs),

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * @param clusterId the ID of the cluster that the node has joined; empty if it has joined none
  * @param map the node's cluster map; omitted if the requesting node has an identical copy
  * @param claims the topics and partitions that each local replica may change
- * @param parts the statuses of the node's running replicas
+ * @param replicas the statuses of the node's running replicas
  * @param quarantined the groups whose replica on this node is damaged and has no vote
  * @param contactedBy cluster nodes that contacted this node before it joined, or under an old ID
  */
@@ -35,7 +35,7 @@ public record NodeStatus(
     Optional<ClusterMap> map,
     Map<Integer, Claim> claims,
     Set<Integer> recovering,
-    List<GroupStatus> parts,
+    List<ReplicaStatus> replicas,
     Set<Integer> quarantined,
     Activity activity,
     Optional<Set<Endpoint>> contactedBy,
@@ -71,8 +71,9 @@ public record NodeStatus(
   public NodeHealth healthIn(ClusterMap.Group group) {
     boolean isDamaged =
         quarantined.contains(group.number())
-            || parts.stream()
-                .anyMatch(part -> part.id().equals(group.id()) && !part.content().complete());
+            || replicas.stream()
+                .anyMatch(
+                    replica -> replica.id().equals(group.id()) && !replica.content().complete());
     return isDamaged ? activity.health().damaged() : activity.health();
   }
 
@@ -92,7 +93,7 @@ public record NodeStatus(
         known,
         claims,
         recovering,
-        parts,
+        replicas,
         quarantined,
         now,
         contactedBy,
@@ -110,16 +111,16 @@ public record NodeStatus(
   /** The addresses of all nodes that appear in this status, with duplicates. */
   public Stream<Endpoint> nodes() {
     return Stream.of(
-            parts.stream().flatMap(part -> part.members().stream()).map(RaftMember::node),
+            replicas.stream().flatMap(replica -> replica.members().stream()).map(RaftMember::node),
             map.stream().flatMap(ClusterMap::addresses),
             contactedBy.stream().flatMap(Set::stream))
         .flatMap(nodes -> nodes);
   }
 
-  public static List<GroupStatus> parts(Map<Endpoint, NodeStatus> answers, UUID group) {
+  public static List<ReplicaStatus> replicas(Map<Endpoint, NodeStatus> answers, UUID group) {
     return answers.values().stream()
-        .flatMap(answer -> answer.parts().stream())
-        .filter(part -> part.id().equals(group))
+        .flatMap(answer -> answer.replicas().stream())
+        .filter(replica -> replica.id().equals(group))
         .toList();
   }
 }

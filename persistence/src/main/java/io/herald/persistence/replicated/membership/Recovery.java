@@ -3,7 +3,7 @@ package io.herald.persistence.replicated.membership;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.RecoveryReport.Source;
 import io.herald.config.Endpoint;
-import io.herald.persistence.replicated.membership.GroupStatus.Content;
+import io.herald.persistence.replicated.membership.ReplicaStatus.Content;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -135,9 +135,9 @@ public record Recovery(ClusterMap map, List<Restart> restarts) {
   private static Candidate candidate(Survey survey, NodeStatus node, int group, long bytes) {
     int storedIn = Claim.covering(node.claims(), survey.map().keys(), group).orElse(group);
     Content content =
-        survey.parts(storedIn).stream()
-            .filter(part -> part.self().equals(node.self()))
-            .map(GroupStatus::content)
+        survey.replicas(storedIn).stream()
+            .filter(replica -> replica.self().equals(node.self()))
+            .map(ReplicaStatus::content)
             .findFirst()
             .orElse(Content.UNKNOWN);
     Source source = Source.NONE;

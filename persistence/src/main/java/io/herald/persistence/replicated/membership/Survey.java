@@ -23,21 +23,21 @@ import java.util.stream.Stream;
  * The state of the Raft groups, according to the cluster map and the nodes' statuses. Immutable.
  */
 public final class Survey {
-  private static final Comparator<GroupStatus> BY_LOG =
-      Comparator.comparing(GroupStatus::content, GroupStatus.Content.BY_RECENCY);
+  private static final Comparator<ReplicaStatus> BY_LOG =
+      Comparator.comparing(ReplicaStatus::content, ReplicaStatus.Content.BY_RECENCY);
 
   private final ClusterMap map;
   private final Map<Endpoint, NodeStatus> statuses;
-  private final Map<UUID, List<GroupStatus>> parts;
+  private final Map<UUID, List<ReplicaStatus>> replicas;
 
   /** Pass only statuses of this cluster's current nodes. A node without a status counts as down. */
   public Survey(ClusterMap map, Map<Endpoint, NodeStatus> statuses) {
     this.map = map;
     this.statuses = statuses;
-    this.parts =
+    this.replicas =
         statuses.values().stream()
-            .flatMap(status -> status.parts().stream())
-            .collect(Collectors.groupingBy(GroupStatus::id));
+            .flatMap(status -> status.replicas().stream())
+            .collect(Collectors.groupingBy(ReplicaStatus::id));
   }
 
   public ClusterMap map() {
@@ -53,22 +53,26 @@ public final class Survey {
   }
 
   /** The running replicas of a group. */
-  public List<GroupStatus> parts(int group) {
-    return parts.getOrDefault(map.group(group).id(), List.of());
+  public List<ReplicaStatus> replicas(int group) {
+    return replicas.getOrDefault(map.group(group).id(), List.of());
   }
 
-  public Optional<GroupStatus> leader(int group) {
-    return Admission.leader(parts(group));
+  public Optional<ReplicaStatus> leader(int group) {
+    return Admission.leader(replicas(group));
   }
 
-  private Optional<GroupStatus> newest(int group) {
+  private Optional<ReplicaStatus> newest(int group) {
     return leader(group)
-        .or(() -> parts(group).stream().filter(part -> !part.members().isEmpty()).max(BY_LOG));
+        .or(
+            () ->
+                replicas(group).stream()
+                    .filter(replica -> !replica.members().isEmpty())
+                    .max(BY_LOG));
   }
 
   /** A group's members according to its newest running replica; empty if none is running. */
   public Optional<List<RaftMember>> members(int group) {
-    return newest(group).map(GroupStatus::members);
+    return newest(group).map(ReplicaStatus::members);
   }
 
   /** A group's members if known, or else an estimate. Never base an irreversible step on this. */
@@ -78,7 +82,7 @@ public final class Survey {
 
   /** Whether a group's leader confirms that the group no longer depends on the given member. */
   boolean hasReleased(int group, RaftMember disk) {
-    return leader(group).filter(part -> part.hasReleased(disk)).isPresent();
+    return leader(group).filter(replica -> replica.hasReleased(disk)).isPresent();
   }
 
   /** Whether the leaders of all groups confirm that they no longer depend on the given member. */
@@ -114,19 +118,21 @@ public final class Survey {
   public Set<Endpoint> involved(int group) {
     Set<Endpoint> all = new HashSet<>(presumedNodes(group));
     all.addAll(map.assignment().of(group));
-    parts(group).forEach(part -> all.add(part.self().node()));
+    replicas(group).forEach(replica -> all.add(replica.self().node()));
     return all;
   }
 
   long bytes(int group) {
-    return parts(group).stream().mapToLong(part -> part.content().bytes()).reduce(0, Math::max);
+    return replicas(group).stream()
+        .mapToLong(replica -> replica.content().bytes())
+        .reduce(0, Math::max);
   }
 
   /**
    * Whether a group's size is known: all its replicas, or one complete replica, have measured it.
    */
   boolean isMeasured(int group) {
-    List<GroupStatus.Content> all = parts(group).stream().map(GroupStatus::content).toList();
+    List<ReplicaStatus.Content> all = replicas(group).stream().map(ReplicaStatus::content).toList();
     return all.stream().allMatch(each -> each.bytes() >= 0)
         || all.stream().anyMatch(each -> each.bytes() >= 0 && each.complete());
   }
@@ -165,9 +171,10 @@ public final class Survey {
     return leader(group).stream()
         .anyMatch(
             leader ->
-                parts(group).stream()
+                replicas(group).stream()
                     .anyMatch(
-                        part -> !leader.hasMember(part.self()) && map.wants(group, part.self())));
+                        replica ->
+                            !leader.hasMember(replica.self()) && map.wants(group, replica.self())));
   }
 
   /** Whether a node responds and has not stopped replicating. */
@@ -202,17 +209,17 @@ public final class Survey {
    *
    * @return empty until each of the members has reported its log, or that it has none
    */
-  public Optional<GroupStatus.Content> mostRecentLog(int group, List<RaftMember> members) {
-    List<GroupStatus.Content> logs = new ArrayList<>(List.of(GroupStatus.Content.UNKNOWN));
+  public Optional<ReplicaStatus.Content> mostRecentLog(int group, List<RaftMember> members) {
+    List<ReplicaStatus.Content> logs = new ArrayList<>(List.of(ReplicaStatus.Content.UNKNOWN));
     for (RaftMember member : members) {
-      Optional<GroupStatus> part =
-          parts(group).stream().filter(each -> each.self().equals(member)).findFirst();
-      if (part.isEmpty() && mayHaveLog(member, group)) {
+      Optional<ReplicaStatus> replica =
+          replicas(group).stream().filter(each -> each.self().equals(member)).findFirst();
+      if (replica.isEmpty() && mayHaveLog(member, group)) {
         return Optional.empty();
       }
-      part.ifPresent(its -> logs.add(its.content()));
+      replica.ifPresent(its -> logs.add(its.content()));
     }
-    return logs.stream().max(GroupStatus.Content.BY_RECENCY);
+    return logs.stream().max(ReplicaStatus.Content.BY_RECENCY);
   }
 
   private boolean mayHaveLog(RaftMember member, int group) {
@@ -240,7 +247,8 @@ public final class Survey {
         && mostRecentLog(group, presumedMembers(group)).isEmpty()) {
       return false;
     }
-    return parts(group).stream().anyMatch(part -> part.self().equals(member) && votes(part))
+    return replicas(group).stream()
+            .anyMatch(replica -> replica.self().equals(member) && votes(replica))
         || claim(node, group).filter(Claim::founds).isPresent()
         || node.recovering().contains(group)
         || Claim.covering(node.claims(), map.keys(), group)
@@ -249,23 +257,24 @@ public final class Survey {
   }
 
   /** Whether a replica would vote for a candidate that can win; see {@code VoteHandler}. */
-  private boolean votes(GroupStatus part) {
-    List<GroupStatus> all = parts(part.number());
-    if (leader(part.number()).isPresent()) {
+  private boolean votes(ReplicaStatus replica) {
+    List<ReplicaStatus> all = replicas(replica.number());
+    if (leader(replica.number()).isPresent()) {
       return true;
-    } else if (part.content().lastIndex() < 0) { // an empty replica knows only the first members
-      GroupStatus longest = Collections.max(all, BY_LOG);
+    } else if (replica.content().lastIndex() < 0) { // an empty replica knows only the first members
+      ReplicaStatus longest = Collections.max(all, BY_LOG);
       return all.stream()
           .anyMatch(
               other ->
-                  part.members().contains(other.self()) && BY_LOG.compare(other, longest) == 0);
+                  replica.members().contains(other.self()) && BY_LOG.compare(other, longest) == 0);
     }
-    return all.stream().anyMatch(other -> mayStand(other) && BY_LOG.compare(other, part) >= 0);
+    return all.stream().anyMatch(other -> mayStand(other) && BY_LOG.compare(other, replica) >= 0);
   }
 
   /** Ratis does not let a leaving member stand for election, even if it has the longest log. */
-  private static boolean mayStand(GroupStatus part) {
-    return part.members().contains(part.self()) && !part.leaving().contains(part.self());
+  private static boolean mayStand(ReplicaStatus replica) {
+    return replica.members().contains(replica.self())
+        && !replica.leaving().contains(replica.self());
   }
 
   /**
@@ -273,17 +282,17 @@ public final class Survey {
    * both the old and the new members.
    */
   public boolean hasQuorum(int group) {
-    Optional<GroupStatus> candidate =
-        leader(group).or(() -> parts(group).stream().filter(Survey::mayStand).max(BY_LOG));
+    Optional<ReplicaStatus> candidate =
+        leader(group).or(() -> replicas(group).stream().filter(Survey::mayStand).max(BY_LOG));
     return hasMajorities(group, newest(group))
         && (candidate.isEmpty() || hasMajorities(group, candidate));
   }
 
-  private boolean hasMajorities(int group, Optional<GroupStatus> view) {
+  private boolean hasMajorities(int group, Optional<ReplicaStatus> view) {
     List<RaftMember> members =
-        view.map(GroupStatus::members).orElseGet(() -> expectedMembers(group));
-    return hasMajority(group, members, view.map(GroupStatus::joining).orElse(List.of()))
-        && hasMajority(group, members, view.map(GroupStatus::leaving).orElse(List.of()));
+        view.map(ReplicaStatus::members).orElseGet(() -> expectedMembers(group));
+    return hasMajority(group, members, view.map(ReplicaStatus::joining).orElse(List.of()))
+        && hasMajority(group, members, view.map(ReplicaStatus::leaving).orElse(List.of()));
   }
 
   private boolean hasMajority(int group, List<RaftMember> members, List<RaftMember> except) {
@@ -362,7 +371,8 @@ public final class Survey {
         groups()
             .mapToObj(
                 group ->
-                    layout(group, leader(group).map(part -> part.self().node()), problem(group)))
+                    layout(
+                        group, leader(group).map(replica -> replica.self().node()), problem(group)))
             .toList(),
         List.of());
   }
@@ -373,14 +383,14 @@ public final class Survey {
         group,
         KeySpace.hasMessages(group),
         leader.map(Endpoint::toString),
-        replicas(group),
+        replicaLayouts(group),
         bytes(group),
         problem);
   }
 
   /** The links between the voters of each group. */
   public List<VoterLinks> links() {
-    return groups().mapToObj(group -> VoterLinks.of(replicas(group))).toList();
+    return groups().mapToObj(group -> VoterLinks.of(replicaLayouts(group))).toList();
   }
 
   /**
@@ -408,7 +418,7 @@ public final class Survey {
         .toList();
   }
 
-  private List<ClusterLayout.Replica> replicas(int group) {
+  private List<ClusterLayout.Replica> replicaLayouts(int group) {
     List<Endpoint> nodes =
         Stream.concat(
                 presumedNodes(group).stream(),
@@ -419,18 +429,19 @@ public final class Survey {
   }
 
   private ClusterLayout.Replica replica(int group, Endpoint node, List<String> unreachable) {
-    Optional<GroupStatus> part =
-        parts(group).stream().filter(each -> each.self().node().equals(node)).findFirst();
-    int all = GroupStatus.Content.ALL_COPIED;
-    int copied = part.map(own -> own.content().copiedPercent()).orElse(all);
-    if (!part.map(own -> presumedMembers(group).contains(own.self()))
+    Optional<ReplicaStatus> replica =
+        replicas(group).stream().filter(each -> each.self().node().equals(node)).findFirst();
+    int all = ReplicaStatus.Content.ALL_COPIED;
+    int copied = replica.map(own -> own.content().copiedPercent()).orElse(all);
+    if (!replica
+        .map(own -> presumedMembers(group).contains(own.self()))
         .orElse(presumedNodes(group).contains(node))) {
       boolean hasData =
-          part.filter(own -> copied < all || own.content().lastIndex() >= 0).isPresent();
+          replica.filter(own -> copied < all || own.content().lastIndex() >= 0).isPresent();
       return new ClusterLayout.Replica(
           node.toString(),
           ReplicaState.ADDING,
-          part.isPresent(),
+          replica.isPresent(),
           hasData ? Math.min(copied, all - 1) : 0,
           unreachable);
     }
@@ -439,7 +450,7 @@ public final class Survey {
     return new ClusterLayout.Replica(
         node.toString(),
         stays ? ReplicaState.MEMBER : ReplicaState.REMOVING,
-        part.isPresent(),
+        replica.isPresent(),
         copied,
         unreachable);
   }

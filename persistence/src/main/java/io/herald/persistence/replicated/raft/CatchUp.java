@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.file.IoCallable;
 import io.herald.persistence.journal.CopyTarget;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -187,7 +188,7 @@ final class CatchUp {
    */
   void replace(String id, long highest) throws IOException {
     source.verify(id); // check before deleting: the damaged local log may be the best one left
-    store.lacks(id, highest);
+    store.markIncomplete(id, highest);
     store.replaceLog(id, target -> fill(id, target)).join();
   }
 
@@ -207,7 +208,7 @@ final class CatchUp {
   }
 
   /** Calls the other replica, and wraps any IOException so it is not blamed on the local disk. */
-  private static <T> T unchecked(EmbeddedStore.Blocking<T> call) {
+  private static <T> T unchecked(IoCallable<T> call) {
     try {
       return call.run();
     } catch (IOException sourceFailed) {

@@ -6,9 +6,9 @@ import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
@@ -73,13 +73,13 @@ public final class LocalReplica {
   private final EmbeddedStore store;
   private final StoredIdentity identity;
   private final Path directory;
-  private final Object founding = new Object();
+  private final Object bootstrapping = new Object();
   private volatile boolean isQuarantined;
   private RaftTransport transport;
   private Executor calls;
   private volatile RaftServer server; // null until Raft has started
   private volatile Optional<ReplicaStateMachine> machine = Optional.empty();
-  private volatile Optional<GroupStatus> seenLeader =
+  private volatile Optional<ReplicaStatus> seenLeader =
       Optional.empty(); // used only while this replica is not a member
   private volatile Admission.Step step =
       Admission.Step.WAIT; // the last step chosen while there was a leader
@@ -164,11 +164,11 @@ public final class LocalReplica {
   }
 
   /** The status of the local replica; empty if there is none. */
-  public Optional<GroupStatus> part() {
-    return part(true);
+  public Optional<ReplicaStatus> status() {
+    return status(true);
   }
 
-  private Optional<GroupStatus> part(boolean withProgress) {
+  private Optional<ReplicaStatus> status(boolean withProgress) {
     if (hasWithdrawn || server == null || machine.isEmpty()) {
       return Optional.empty();
     }
@@ -180,7 +180,7 @@ public final class LocalReplica {
               .getLastCommittedIndex(); // must be read before the followers' commit and match
       // indexes
       return Optional.of(
-          new GroupStatus(
+          new ReplicaStatus(
               number,
               own.getMemberId().getGroupId().getUuid(),
               self,
@@ -195,7 +195,7 @@ public final class LocalReplica {
               machine
                   .filter(any -> withProgress)
                   .map(running -> running.content(own.getRaftLog()))
-                  .orElse(GroupStatus.Content.UNKNOWN)));
+                  .orElse(ReplicaStatus.Content.UNKNOWN)));
     } catch (IOException | IllegalStateException notJoined) { // not joined, or still loading
       return Optional.empty();
     }
@@ -251,8 +251,8 @@ public final class LocalReplica {
   }
 
   /** This replica's status if it is a member, without the costly progress of the other members. */
-  private Optional<GroupStatus> asMember() {
-    return part(false).filter(own -> own.hasMember(self));
+  private Optional<ReplicaStatus> asMember() {
+    return status(false).filter(own -> own.hasMember(self));
   }
 
   /**
@@ -289,7 +289,7 @@ public final class LocalReplica {
    * @return the last entry of the last successful fsync of its Raft log
    */
   public long suspend() throws IOException {
-    synchronized (founding) {
+    synchronized (bootstrapping) {
       ReplicaStateMachine failed = machine.orElseThrow();
       isSuspended = true;
       stopGroup();
@@ -320,7 +320,7 @@ public final class LocalReplica {
 
   /** The other nodes in this replica's own configuration, even if it is not a member itself. */
   public List<RaftMember> otherVoters() {
-    return part(false).map(GroupStatus::members).orElse(members()).stream()
+    return status(false).map(ReplicaStatus::members).orElse(members()).stream()
         .filter(each -> !each.equals(self))
         .toList();
   }
@@ -362,7 +362,7 @@ public final class LocalReplica {
 
   /** The known members, in the same order on all nodes. */
   public List<RaftMember> members() {
-    return asMember().or(() -> seenLeader).map(GroupStatus::members).orElse(List.of()).stream()
+    return asMember().or(() -> seenLeader).map(ReplicaStatus::members).orElse(List.of()).stream()
         .sorted(Comparator.comparing(member -> member.node().toString()))
         .toList();
   }
@@ -387,7 +387,7 @@ public final class LocalReplica {
     String known = group.leader();
     return isMember()
         ? members().stream().filter(member -> member.disk().equals(known)).findFirst()
-        : seenLeader.map(GroupStatus::self);
+        : seenLeader.map(ReplicaStatus::self);
   }
 
   public boolean leads() {
@@ -403,7 +403,7 @@ public final class LocalReplica {
    *
    * @param refetch polls the other replicas again, because a change requires up-to-date statuses
    */
-  public void update(Collection<GroupStatus> others, Supplier<Collection<GroupStatus>> refetch)
+  public void update(Collection<ReplicaStatus> others, Supplier<Collection<ReplicaStatus>> refetch)
       throws IOException {
     observe(others);
     if (!mayChange()) {
@@ -455,7 +455,7 @@ public final class LocalReplica {
   }
 
   /** Finds the leader among the statuses of the other replicas. Does not block. */
-  public void observe(Collection<GroupStatus> others) {
+  public void observe(Collection<ReplicaStatus> others) {
     seenLeader = Admission.leader(others);
   }
 
@@ -463,11 +463,11 @@ public final class LocalReplica {
     return !hasWithdrawn && !isSuperseded() && identity.current().mayChange(number);
   }
 
-  private Admission.Step nextStep(Collection<GroupStatus> others) {
+  private Admission.Step nextStep(Collection<ReplicaStatus> others) {
     observe(others);
     // A member's next step does not depend on its log, so skip the costly full status.
-    Optional<GroupStatus> own =
-        part(false).map(brief -> brief.hasMember(self) ? brief : part().orElse(brief));
+    Optional<ReplicaStatus> own =
+        status(false).map(brief -> brief.hasMember(self) ? brief : status().orElse(brief));
     return Admission.next(self, own, others, identity.map().wants(number, self));
   }
 
@@ -490,8 +490,8 @@ public final class LocalReplica {
   }
 
   /** Bootstraps the group if this node is an initial member and has not done so. Thread-safe. */
-  public void found() throws IOException {
-    synchronized (founding) {
+  public void bootstrap() throws IOException {
+    synchronized (bootstrapping) {
       DiskIdentity now = identity.current();
       if (now.founds(number) && !now.superseded(number) && !isSuperseded() && !hasWithdrawn) {
         if (!isJoined() && !isQuarantined && !isSuspended) {
@@ -502,7 +502,10 @@ public final class LocalReplica {
     }
   }
 
-  /** Whether a recovery has replaced the group, in which case {@link #succeed} must be called. */
+  /**
+   * Whether a recovery has replaced the group, in which case {@link #switchToRecoveredGroup} must
+   * be called.
+   */
   public boolean isSuperseded() {
     return !identity.map().group(number).equals(group.definition());
   }
@@ -510,8 +513,8 @@ public final class LocalReplica {
   /**
    * Switches to the group that a recovery has created. Stops the old replica but keeps its files.
    */
-  public void succeed() throws IOException {
-    synchronized (founding) {
+  public void switchToRecoveredGroup() throws IOException {
+    synchronized (bootstrapping) {
       if (!hasWithdrawn) {
         if (isJoined()) {
           stopGroup();
@@ -600,7 +603,7 @@ public final class LocalReplica {
   /** Asks the leader to add this replica as a member once it has caught up. */
   private void requestMembership() {
     long now = System.nanoTime();
-    Optional<GroupStatus> leader = seenLeader;
+    Optional<ReplicaStatus> leader = seenLeader;
     if (leader.isPresent() && now - askedNanos >= ASK_AGAIN_NANOS) {
       askedNanos = now;
       List<RaftMember> members = leader.get().members();

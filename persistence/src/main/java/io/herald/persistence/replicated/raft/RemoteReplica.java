@@ -1,7 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.common.file.IoCallable;
 import io.herald.common.retry.Backoff;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
@@ -47,7 +47,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
     CHARGE,
     PIECE,
     LENGTHS,
-    LACKS,
+    MARK_INCOMPLETE,
     IDS
   }
 
@@ -163,7 +163,8 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
 
   /** Retries a call until it succeeds, the timeout passes or a failure is not retryable. */
   public static <T> T withRetries(
-      Blocking<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable) throws IOException {
+      IoCallable<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable)
+      throws IOException {
     long begun = System.nanoTime();
     for (int retries = 0; ; retries++) {
       try {
@@ -274,7 +275,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   }
 
   /** Notifies the node that it is missing the end of a log. */
-  void lacks(String id, long highest) throws IOException {
-    var unused = ask(Boolean.class, Kind.LACKS, id, highest);
+  void markIncomplete(String id, long highest) throws IOException {
+    var unused = ask(Boolean.class, Kind.MARK_INCOMPLETE, id, highest);
   }
 }

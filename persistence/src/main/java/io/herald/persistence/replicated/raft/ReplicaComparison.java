@@ -167,7 +167,7 @@ public final class ReplicaComparison {
     /** Reports a difference between the replicas, or throws if a split or move has caused it. */
     private void confirm(Difference difference) throws IOException {
       // Catch up first, because the other node may already have applied a split or move.
-      var unused = group.group().catchUp().handle((done, noLeader) -> done).join();
+      var unused = group.group().readBarrier().handle((done, noLeader) -> done).join();
       local.checkHasAll(groupCount);
       if (isRemoved()) {
         throw new IOException("the replica has been removed");
@@ -188,7 +188,7 @@ public final class ReplicaComparison {
         long from = local.highest(log.getKey()) + 1;
         LogChecksum theirs = remote.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
         confirm(difference(self(), log.getKey(), from, theirs, "missing"));
-        local.lacks(log.getKey(), log.getValue());
+        local.markIncomplete(log.getKey(), log.getValue());
       }
       for (String id : local.lengths().byId().keySet()) {
         for (long from = 1; from > 0; ) {
@@ -257,7 +257,7 @@ public final class ReplicaComparison {
       LogChecksum sum = mine.sum();
       if (theirs.sum().highest() < sum.to()) {
         confirm(difference(name(remote), id, theirs.sum().highest() + 1, sum, "missing"));
-        remote.lacks(id, sum.highest());
+        remote.markIncomplete(id, sum.highest());
         return 0;
       } else if (!theirs.hasAllOf(mine, from)) {
         confirm(difference(name(remote), id, from, sum, "differs from the replica on " + self()));

@@ -6,9 +6,9 @@ import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.RaftBusyTimes;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.membership.ClusterMap;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.raft.transport.RaftPeers;
 import io.herald.persistence.replicated.raft.transport.RaftTransport;
 import io.herald.persistence.replicated.raft.workarounds.RatisInternals;
@@ -83,7 +83,7 @@ public final class ReplicaGroup {
   private volatile TermIndex lastEntry; // null until the Raft log has been seen to have an entry
   private RaftTransport transport;
   private volatile long silentUntilNanos = System.nanoTime();
-  private volatile Optional<GroupStatus.Content> mostRecentLog = Optional.empty();
+  private volatile Optional<ReplicaStatus.Content> mostRecentLog = Optional.empty();
   private volatile Leader leader;
   private final AtomicLong readyTerm = new AtomicLong(); // the last term passed to onLeaderReady
 
@@ -344,7 +344,7 @@ public final class ReplicaGroup {
   }
 
   /** Records the other members' most recent log; empty if one of them has not reported its log. */
-  public void observe(Optional<GroupStatus.Content> mostRecent) {
+  public void observe(Optional<ReplicaStatus.Content> mostRecent) {
     mostRecentLog = mostRecent;
   }
 
@@ -511,7 +511,7 @@ public final class ReplicaGroup {
   }
 
   /** Completes when this node has applied everything that was committed before the call. */
-  public CompletableFuture<Done> catchUp() {
+  public CompletableFuture<Done> readBarrier() {
     CompletableFuture<Done> read =
         submit(RaftClientRequest.readRequestType(), Message.EMPTY)
             .thenApply(

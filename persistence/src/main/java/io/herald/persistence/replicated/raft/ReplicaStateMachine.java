@@ -17,9 +17,9 @@ import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.membership.ClusterMap;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
 import io.herald.persistence.replicated.raft.RemoteReplica.Lengths;
 import io.herald.persistence.replicated.raft.RemoteReplica.Piece;
@@ -172,7 +172,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     this.identity = isMine.identity();
     this.budget = budget;
     this.deleted = new DeletedMessages(isMine);
-    this.storeBytes = store.scanDelayNanos() > 0 ? GroupStatus.Content.UNMEASURED : 0;
+    this.storeBytes = store.scanDelayNanos() > 0 ? ReplicaStatus.Content.UNMEASURED : 0;
     this.founders =
         identity.current().founds(group.number()) ? group.definition().founders() : List.of();
     this.onConflict = onConflict;
@@ -426,16 +426,16 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   }
 
   /** The position, size and completeness of this replica's data. Does not block. */
-  GroupStatus.Content content(RaftLog log) {
+  ReplicaStatus.Content content(RaftLog log) {
     TermIndex applied = getLastAppliedTermIndex();
     TermIndex logged = group.lastEntry().orElseGet(log::getLastEntryTermIndex);
     TermIndex last = logged == null || logged.compareTo(applied) < 0 ? applied : logged;
     boolean isPartial = isCopying || applied.getIndex() < catchUpIndex;
-    return new GroupStatus.Content(
+    return new ReplicaStatus.Content(
         last.getTerm(),
         last.getIndex(),
         storeBytes,
-        isPartial ? copiedPercent() : GroupStatus.Content.ALL_COPIED,
+        isPartial ? copiedPercent() : ReplicaStatus.Content.ALL_COPIED,
         isIntact());
   }
 
@@ -707,7 +707,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
             case CHARGE -> charge(numbers.get(0));
             case PIECE -> piece(id, numbers.get(0), numbers.get(1), numbers.get(2));
             case LENGTHS -> lengths();
-            case LACKS -> lacks(id, numbers.get(0));
+            case MARK_INCOMPLETE -> markIncomplete(id, numbers.get(0));
             case IDS -> {
               List<String> ids = ids();
               checkHasAll(asked.groups());
@@ -772,7 +772,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
         new LocalBackupPart.Replica() {
           @Override
           public void catchUp() {
-            group.catchUp().thenCompose(done -> applied()).join();
+            group.readBarrier().thenCompose(done -> applied()).join();
           }
 
           @Override
@@ -858,8 +858,8 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   }
 
   /** Marks a log for repair, because it is longer on another node. */
-  boolean lacks(String id, long highest) {
-    store.lacks(id, highest);
+  boolean markIncomplete(String id, long highest) {
+    store.markIncomplete(id, highest);
     return true;
   }
 
@@ -1080,14 +1080,14 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
         if (isCopying
             || isClosed
             || !isMine.test(log.getKey())
-            || !isRepaired(log.getKey(), log.getValue(), sources)) {
+            || !tryRepair(log.getKey(), log.getValue(), sources)) {
           return;
         }
       }
     }
   }
 
-  private boolean isRepaired(String id, long highest, List<RaftMember> others) throws IOException {
+  private boolean tryRepair(String id, long highest, List<RaftMember> others) throws IOException {
     long index = getLastAppliedTermIndex().getIndex();
     int damaged = 0;
     for (RaftMember other : others) {

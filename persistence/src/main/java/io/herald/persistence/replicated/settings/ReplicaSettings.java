@@ -10,10 +10,10 @@ import java.util.Optional;
  * The replica nodes and how they communicate.
  *
  * @param cluster the cluster name; nodes with a different name are rejected
- * @param self one of the members
+ * @param self this node's cluster address
  * @param zone this node's failure domain; empty if it has none
  * @param listen the bind address, which may differ from the advertised address
- * @param members the cluster addresses of all replica nodes. Raft uses the next higher port of each
+ * @param seeds the cluster addresses of the seed nodes. Raft uses the next higher port of each
  *     address, and of {@code listen}
  * @param directory the directory for the Raft logs
  * @param failureAfter the time within which an unresponsive leader is usually replaced
@@ -34,7 +34,7 @@ public record ReplicaSettings(
     Endpoint self,
     String zone,
     Endpoint listen,
-    List<Endpoint> members,
+    List<Endpoint> seeds,
     Path directory,
     Duration failureAfter,
     Duration replaceAfter,
@@ -54,7 +54,7 @@ public record ReplicaSettings(
   private static final long USUAL_SILENCE_MILLIS = 3000;
 
   public ReplicaSettings {
-    members = List.copyOf(members);
+    seeds = List.copyOf(seeds);
   }
 
   /** The buffer size in bytes for a Raft entry with a payload of up to {@code changeBytes}. */

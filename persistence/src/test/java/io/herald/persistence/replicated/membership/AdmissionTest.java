@@ -29,7 +29,7 @@ class AdmissionTest {
     assertThat(own.trusts(theirs)).isFalse();
     assertThat(founder(foreign).trusts(theirs)).isTrue();
     assertThat(
-            NodeStatus.parts(
+            NodeStatus.replicas(
                 new SurveyedCluster("---").survey().statuses(),
                 founder(foreign).map().orElseThrow().group(1).id()))
         .isEmpty();
@@ -43,9 +43,9 @@ class AdmissionTest {
   void aReplicaIsNotDeletedOnTheWordOfADeposedLeader() {
     var cluster = new SurveyedCluster("---");
     List<RaftMember> old = List.of(member(0), member(1), member(2));
-    GroupStatus joining = cluster.part(1, member(3), false, old, List.of(), 5);
+    ReplicaStatus joining = cluster.part(1, member(3), false, old, List.of(), 5);
     for (int term = 4; term <= 5; term++) {
-      GroupStatus leader = cluster.part(1, member(0), true, old, List.of(), term);
+      ReplicaStatus leader = cluster.part(1, member(0), true, old, List.of(), term);
       assertThat(Admission.next(member(3), Optional.of(joining), List.of(leader), false))
           .isEqualTo(term == 5 ? Step.PASS : Step.WAIT);
     }

@@ -773,7 +773,7 @@ final class ClusterSimulation {
     Map<Endpoint, long[]> all = new HashMap<>();
     for (Endpoint address : survey.statuses().keySet()) {
       long[] bytes = hosts.get(address).disk.messages(survey.map().keys());
-      for (GroupStatus part : survey.statuses().get(address).parts()) {
+      for (ReplicaStatus part : survey.statuses().get(address).replicas()) {
         if (has(Fault.RECOVERS_FROM_AN_EMPTY_REPLICA) && part.content().lastIndex() < 0) {
           bytes[part.number()] = Long.MAX_VALUE;
         }

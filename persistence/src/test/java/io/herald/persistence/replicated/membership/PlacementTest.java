@@ -117,7 +117,7 @@ class PlacementTest {
   @Test
   void noReplicaMovesUntilItsSizeIsKnown() {
     cluster = new SurveyedCluster("---");
-    cluster.groupBytes = GroupStatus.Content.UNMEASURED;
+    cluster.groupBytes = ReplicaStatus.Content.UNMEASURED;
     cluster.add("-");
     assertThat(cluster.settle()).as("for balance").isZero();
     cluster.map = Removal.start(cluster.survey(), member(0));

@@ -43,7 +43,7 @@ class RecoveryTest {
   @Test
   void anIncompleteReplicaRanksByWhatItStores() {
     cluster.lose(1);
-    var empty = new GroupStatus.Content(0, -1, 0, 100, true);
+    var empty = new ReplicaStatus.Content(0, -1, 0, 100, true);
     cluster.report =
         part ->
             part.number() != 1
@@ -121,7 +121,7 @@ class RecoveryTest {
     assertThat(restarts.get(1).source()).isEqualTo(Source.NONE);
   }
 
-  private GroupStatus inTerm(GroupStatus part, List<RaftMember> leaving, int term) {
+  private ReplicaStatus inTerm(ReplicaStatus part, List<RaftMember> leaving, int term) {
     return cluster.part(part.number(), part.self(), false, part.members(), leaving, term);
   }
 

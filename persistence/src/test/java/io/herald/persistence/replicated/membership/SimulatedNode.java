@@ -290,7 +290,7 @@ final class SimulatedNode {
     }
   }
 
-  /** See {@code Replicas.enter}. */
+  /** See {@code ReplicationService.enter}. */
   private boolean enter() {
     List<Endpoint> seeds = new ArrayList<>(cluster.seeds());
     Map<Endpoint, NodeStatus> answers = pollTransitively(seeds);
@@ -415,7 +415,7 @@ final class SimulatedNode {
   // Statuses; see PeerStatuses
 
   NodeStatus status() {
-    List<GroupStatus> parts = new ArrayList<>();
+    List<ReplicaStatus> parts = new ArrayList<>();
     disk.replicas.forEach((group, own) -> parts.add(own.status(self(), bytes(group))));
     var space = new DiskStatus(DISK_BYTES, freeBytes(), RESERVE_BYTES, false);
     status =
@@ -703,10 +703,10 @@ final class SimulatedNode {
         || (cluster.has(Fault.JOINS_WHILE_COVERED) && identity.covering(group).isPresent());
   }
 
-  private List<GroupStatus> others(ClusterMap.Group group) {
-    List<GroupStatus> others = new ArrayList<>();
+  private List<ReplicaStatus> others(ClusterMap.Group group) {
+    List<ReplicaStatus> others = new ArrayList<>();
     for (NodeStatus node : statuses.values()) {
-      for (GroupStatus part : node.parts()) {
+      for (ReplicaStatus part : node.replicas()) {
         if (part.id().equals(group.id())) {
           others.add(part);
         }
@@ -715,7 +715,7 @@ final class SimulatedNode {
     return others;
   }
 
-  private Step nextStep(ClusterMap.Group group, List<GroupStatus> others) {
+  private Step nextStep(ClusterMap.Group group, List<ReplicaStatus> others) {
     return Admission.next(
         self(),
         replica(group).map(own -> own.status(self(), 0)),
@@ -737,7 +737,7 @@ final class SimulatedNode {
 
   private void joinOrLeave(ClusterMap.Group group) {
     int number = group.number();
-    List<GroupStatus> others = others(group);
+    List<ReplicaStatus> others = others(group);
     Step step = nextStep(group, others);
     if (changesReplica(number, step)) {
       fetch(others.stream().map(part -> part.self().node()).toList());
@@ -780,8 +780,8 @@ final class SimulatedNode {
 
   /** Asks the leader for other members, unless they have changed since its last status. */
   private void change(
-      ClusterMap.Group group, List<GroupStatus> others, UnaryOperator<List<RaftMember>> change) {
-    GroupStatus leader = Admission.leader(others).orElseThrow();
+      ClusterMap.Group group, List<ReplicaStatus> others, UnaryOperator<List<RaftMember>> change) {
+    ReplicaStatus leader = Admission.leader(others).orElseThrow();
     find(leader.self(), group)
         .filter(its -> its.all().equals(leader.members()))
         .ifPresent(its -> its.propose(change.apply(leader.members())));

@@ -150,13 +150,13 @@ final class SimulatedReplica {
     return 2 * count > all.size();
   }
 
-  GroupStatus status(RaftMember self, long bytes) {
+  ReplicaStatus status(RaftMember self, long bytes) {
     Map<String, Long> confirmed = leads ? new HashMap<>() : Map.of();
     for (RaftMember follower : leads ? followers(self) : List.<RaftMember>of()) {
       confirmed.put(follower.disk(), matching.getOrDefault(follower, 0) - 1L);
     }
-    int copied = applied < catchUpEnd ? 50 : GroupStatus.Content.ALL_COPIED;
-    return new GroupStatus(
+    int copied = applied < catchUpEnd ? 50 : ReplicaStatus.Content.ALL_COPIED;
+    return new ReplicaStatus(
         group.number(),
         group.id(),
         self,
@@ -167,7 +167,7 @@ final class SimulatedReplica {
         changing(members()),
         since(),
         confirmed,
-        new GroupStatus.Content(lastTerm(), log.size() - 1, bytes, copied, true));
+        new ReplicaStatus.Content(lastTerm(), log.size() - 1, bytes, copied, true));
   }
 
   private List<RaftMember> changing(List<RaftMember> except) {

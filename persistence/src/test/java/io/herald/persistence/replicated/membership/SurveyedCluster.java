@@ -31,7 +31,7 @@ final class SurveyedCluster {
   int added;
 
   /** Replaces or hides the status of a replica. */
-  Function<GroupStatus, Optional<GroupStatus>> report = Optional::of;
+  Function<ReplicaStatus, Optional<ReplicaStatus>> report = Optional::of;
 
   /** Bootstraps a cluster; see {@link #add}. */
   SurveyedCluster(String letters) {
@@ -68,15 +68,15 @@ final class SurveyedCluster {
     return (int) members.stream().skip(1).filter(group -> group.contains(member)).count();
   }
 
-  GroupStatus part(
+  ReplicaStatus part(
       int group,
       RaftMember self,
       boolean leads,
       List<RaftMember> all,
       List<RaftMember> leaving,
       long term) {
-    var content = new GroupStatus.Content(term, 9, group == 0 ? 0 : groupBytes, 100, true);
-    return new GroupStatus(
+    var content = new ReplicaStatus.Content(term, 9, group == 0 ? 0 : groupBytes, 100, true);
+    return new ReplicaStatus(
         group,
         map.group(group).id(),
         self,
@@ -91,8 +91,8 @@ final class SurveyedCluster {
   }
 
   /** A follower like the given one, with another content. */
-  static GroupStatus with(GroupStatus part, GroupStatus.Content content) {
-    return new GroupStatus(
+  static ReplicaStatus with(ReplicaStatus part, ReplicaStatus.Content content) {
+    return new ReplicaStatus(
         part.number(),
         part.id(),
         part.self(),
@@ -137,7 +137,7 @@ final class SurveyedCluster {
 
   private NodeStatus status(RaftMember self) {
     DiskIdentity own = identity(self);
-    List<GroupStatus> parts = new ArrayList<>();
+    List<ReplicaStatus> parts = new ArrayList<>();
     for (int group : own.claims().keySet()) {
       List<RaftMember> all = members.get(group);
       List<RaftMember> up = all.stream().filter(this::isUp).toList();
@@ -154,7 +154,7 @@ final class SurveyedCluster {
         .with(activity(self, parts));
   }
 
-  private NodeStatus.Activity activity(RaftMember self, List<GroupStatus> parts) {
+  private NodeStatus.Activity activity(RaftMember self, List<ReplicaStatus> parts) {
     Map<Integer, KnownLeader> leaders = new HashMap<>();
     parts.forEach(part -> leaders.put(part.number(), new KnownLeader(self, 1)));
     Set<Endpoint> contacts = new HashSet<>();

@@ -127,7 +127,7 @@ class CatchUpModelTest {
   void aDamagedLogIsReplacedWithCompressedFiles() throws IOException {
     writeCompressed(100);
     applyUpTo(raftLog.size());
-    follower.store().ids().forEach(id -> follower.store().lacks(id, 0));
+    follower.store().ids().forEach(id -> follower.store().markIncomplete(id, 0));
 
     assertThat(catchUp(Integer.MAX_VALUE, 0).bytes()).isEqualTo(diskBytes(leader));
     assertThat(follower.content()).isEqualTo(leader.content());

@@ -2,8 +2,8 @@ package io.herald.persistence.replicated.raft.transport;
 
 import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.serialization.Lz4;
@@ -264,7 +264,7 @@ public final class RaftConnections implements AutoCloseable {
     return threads;
   }
 
-  public <T> CompletableFuture<T> async(Blocking<T> calls) {
+  public <T> CompletableFuture<T> async(IoCallable<T> calls) {
     try {
       return CompletableFuture.supplyAsync(
           () -> {

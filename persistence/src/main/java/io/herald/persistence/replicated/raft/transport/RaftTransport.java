@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated.raft.transport;
 
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.transport.RaftConnections.Kind;
 import io.herald.persistence.replicated.raft.workarounds.AppenderCalls;
@@ -379,7 +379,7 @@ public final class RaftTransport
   public CompletableFuture<ReadIndexReplyProto> readIndexAsync(ReadIndexRequestProto request) {
     RaftRpcRequestProto to = request.getServerRequest();
     List<?> leader = List.of(to.getRaftGroupId(), to.getReplyId());
-    Blocking<ReadIndexReplyProto> read =
+    IoCallable<ReadIndexReplyProto> read =
         () -> {
           synchronized (readLocks.computeIfAbsent(leader, first -> new Object())) {
             nextReads.compute(

@@ -2,7 +2,7 @@ package io.herald.persistence.replicated.raft.workarounds;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
+import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -90,12 +90,12 @@ public final class IncomingRequests {
   }
 
   /** Runs a request that depends on the group's Raft log, serialized with its appends and votes. */
-  public <T> T inOrder(Division own, Blocking<T> request) throws IOException {
+  public <T> T inOrder(Division own, IoCallable<T> request) throws IOException {
     return runSerialized(own, () -> completedFuture(request.run()));
   }
 
   /** Runs a group's requests one at a time, even if the caller of an earlier one has timed out. */
-  private <T> T runSerialized(Division own, Blocking<CompletableFuture<T>> step)
+  private <T> T runSerialized(Division own, IoCallable<CompletableFuture<T>> step)
       throws IOException {
     Semaphore turn = turns.computeIfAbsent(own, first -> new Semaphore(1, true));
     try {

@@ -16,7 +16,7 @@ import java.util.UUID;
  * @param since the log index of the latest configuration
  * @param confirmed the last entry that each member is known to have stored
  */
-public record GroupStatus(
+public record ReplicaStatus(
     int number,
     UUID id,
     RaftMember self,
@@ -58,7 +58,7 @@ public record GroupStatus(
    * Whether this replica has committed a configuration that excludes {@code member} and is newer
    * than the configuration that the member reports in {@code its}.
    */
-  boolean excludes(RaftMember member, GroupStatus its) {
+  boolean excludes(RaftMember member, ReplicaStatus its) {
     return since > its.since() && since <= committed && !members.contains(member);
   }
 

@@ -13,13 +13,13 @@ import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RaftBusyTimes;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.IoCallable;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.EmbeddedStore;
-import io.herald.persistence.journal.EmbeddedStore.Blocking;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
@@ -30,7 +30,6 @@ import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
 import io.herald.persistence.replicated.membership.DiskStatus;
-import io.herald.persistence.replicated.membership.GroupStatus;
 import io.herald.persistence.replicated.membership.Json;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeHealth;
@@ -41,6 +40,7 @@ import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.PollSchedule;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Recovery;
+import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.GroupKeys;
 import io.herald.persistence.replicated.raft.LocalReplica;
@@ -94,8 +94,9 @@ import org.slf4j.LoggerFactory;
  * <p>Each stateful periodic task is an inner class whose instance is confined to its executor.
  * Tasks share their results with other threads as immutable values.
  */
-public final class Replicas implements Replication, RaftGroups, PeerArchives, AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(Replicas.class);
+public final class ReplicationService
+    implements Replication, RaftGroups, PeerArchives, AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicationService.class);
 
   private static final long SYNC_MILLIS = 5000;
   private static final long DAY_MILLIS = TimeUnit.DAYS.toMillis(1);
@@ -166,7 +167,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return Executors.newSingleThreadScheduledExecutor(new DaemonThread(name));
   }
 
-  public Replicas(ReplicaSettings settings) {
+  public ReplicationService(ReplicaSettings settings) {
     this.settings = settings;
     this.connections =
         new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
@@ -195,8 +196,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     space = DiskSpace.of(store);
     DiskIdentity checked =
         new StartupDiskCheck(settings, store, exchange)
-            .identify(
-                isAble -> startup.mayBootstrap(isAble, settings.members(), System.nanoTime()));
+            .identify(isAble -> startup.mayBootstrap(isAble, settings.seeds(), System.nanoTime()));
     identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
     for (int group : checked.claims().keySet()) {
       if (checked.superseded(group)) {
@@ -259,7 +259,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private List<Endpoint> others() {
-    return Stream.concat(settings.members().stream(), members.nodes().stream())
+    return Stream.concat(settings.seeds().stream(), members.nodes().stream())
         .distinct()
         .filter(each -> !each.equals(settings.self()))
         .toList();
@@ -296,11 +296,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private NodeStatus ownStatus(Optional<DiskStatus> ownDisk) {
-    List<GroupStatus> parts = groups.stream().flatMap(group -> group.part().stream()).toList();
+    List<ReplicaStatus> replicas =
+        groups.stream().flatMap(group -> group.status().stream()).toList();
     Set<Integer> quarantined = numbers(LocalReplica::isQuarantined);
     return identity
         .current()
-        .status(settings.cluster(), settings.zone(), ownDisk, parts, quarantined)
+        .status(settings.cluster(), settings.zone(), ownDisk, replicas, quarantined)
         .with(activity());
   }
 
@@ -366,7 +367,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
         var unused =
             connections.async(
                 () -> {
-                  group.found();
+                  group.bootstrap();
                   return Done.getInstance();
                 });
       }
@@ -447,13 +448,12 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       }
       Map<Endpoint, NodeStatus> answers = askSeeds();
       Admission.Entry entry =
-          Admission.enter(
-              ownStatus(diskStatus), !store.ids().isEmpty(), settings.members(), answers);
+          Admission.enter(ownStatus(diskStatus), !store.ids().isEmpty(), settings.seeds(), answers);
       boolean isNew =
           entry.cluster().isPresent()
               && answers.values().stream().allMatch(other -> other.cluster().isEmpty());
 
-      boolean mayBootstrap = startup.mayBootstrap(isNew, settings.members(), System.nanoTime());
+      boolean mayBootstrap = startup.mayBootstrap(isNew, settings.seeds(), System.nanoTime());
       if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
         Optional<String> id =
             answers.values().stream()
@@ -517,10 +517,10 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
   }
 
   private Map<Endpoint, NodeStatus> askSeeds() {
-    Map<Endpoint, NodeStatus> answers = exchange.pollTransitively(settings.members());
+    Map<Endpoint, NodeStatus> answers = exchange.pollTransitively(settings.seeds());
     answers.putAll(
         exchange.pollTransitively(
-            Admission.contacts(ownStatus(diskStatus), settings.members(), answers)));
+            Admission.contacts(ownStatus(diskStatus), settings.seeds(), answers)));
     return answers;
   }
 
@@ -531,7 +531,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   private void logObstacle() {
     if (startup.isJoining()) {
-      LOG.info("{}{}", obstacle(), Endpoint.unresolvedAmong(settings.members()));
+      LOG.info("{}{}", obstacle(), Endpoint.unresolvedAmong(settings.seeds()));
     }
   }
 
@@ -737,7 +737,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
       // Keep polling unresponsive seeds. A seed that returns with an empty disk then
       // learns of this cluster before it can bootstrap a new one.
       statuses.request(
-          settings.members().stream().filter(seed -> !responding.containsKey(seed)).toList());
+          settings.seeds().stream().filter(seed -> !responding.containsKey(seed)).toList());
       contacts.update(connections.takeBroken());
       checkLinks(survey());
     }
@@ -859,7 +859,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
     return onceAdmitted(() -> requests.cancelRemoval(node));
   }
 
-  private <T> CompletionStage<T> onceAdmitted(Blocking<T> request) {
+  private <T> CompletionStage<T> onceAdmitted(IoCallable<T> request) {
     return connections.async(
         () -> {
           requireAdmitted();
@@ -1037,7 +1037,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
 
   /** Lists the persistence IDs of all groups. Retries during a split, a move or an election. */
   @Override
-  public List<String> allIds(Blocking<List<String>> here) throws IOException {
+  public List<String> allIds(IoCallable<List<String>> here) throws IOException {
     return RemoteReplica.withRetries(
         () -> members.allIds(here),
         LISTING_RETRY_NANOS,
@@ -1053,7 +1053,7 @@ public final class Replicas implements Replication, RaftGroups, PeerArchives, Au
    */
   public Backup backup(Collection<String> topics) {
     requireQuorums();
-    Blocking<List<Backup.Part>> attempt =
+    IoCallable<List<Backup.Part>> attempt =
         () -> {
           requireQuorums();
           return Backup.checkpoint(parts(List.copyOf(topics)));
