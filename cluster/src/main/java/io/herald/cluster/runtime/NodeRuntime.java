@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.locks.LockSupport;
@@ -18,6 +19,9 @@ import java.util.function.Supplier;
  * (decision 76). Thread-safe.
  */
 public class NodeRuntime {
+  /** The size of a {@link #pool} that starts a thread whenever none is idle. */
+  public static final int UNBOUNDED = Integer.MAX_VALUE;
+
   private static volatile NodeRuntime current = new NodeRuntime();
 
   private final Map<Local<?>, Object> locals = new ConcurrentHashMap<>();
@@ -35,7 +39,8 @@ public class NodeRuntime {
 
   /** A pool of daemon threads for blocking work. They exit when they are idle. */
   public ExecutorService pool(String name, int threads) {
-    return new DaemonThread(name).pool(threads);
+    var factory = new DaemonThread(name);
+    return threads == UNBOUNDED ? Executors.newCachedThreadPool(factory) : factory.pool(threads);
   }
 
   /** Runs a task after a delay. All tasks share a thread, so it must not block. */

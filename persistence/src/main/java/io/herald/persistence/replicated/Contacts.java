@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import java.util.Map;
@@ -75,6 +76,6 @@ final class Contacts {
 
   /** Records the nodes to which a connection has broken since the last call. */
   void update(Set<Endpoint> broken) {
-    unstable = links.onBreaks(broken, System.nanoTime());
+    unstable = links.onBreaks(broken, NodeClock.monotonicNanos());
   }
 }

@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.Assignment;
@@ -33,7 +35,7 @@ final class Controller {
    */
   private static final long CALM_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  private static final long COMMIT_SECONDS = 10;
+  private static final Duration COMMIT_LIMIT = Duration.ofSeconds(10);
 
   private final Duration replaceAfter;
   private final GroupMembership members;
@@ -77,10 +79,10 @@ final class Controller {
     try {
       begin();
       Set<Endpoint> now = members.statuses().trusted().keySet();
-      changedNanos = now.equals(responding) ? changedNanos : System.nanoTime();
+      changedNanos = now.equals(responding) ? changedNanos : NodeClock.monotonicNanos();
       responding = now;
       Survey all = survey.get();
-      boolean isStable = System.nanoTime() - changedNanos >= CALM_NANOS;
+      boolean isStable = NodeClock.monotonicNanos() - changedNanos >= CALM_NANOS;
       Placement.Plan plan = plan(all, isStable && members.leadership().damper().mayBalance());
       commit(all.map(), plan.map());
       if (isStable) {
@@ -113,7 +115,7 @@ final class Controller {
     if (now != term) {
       var unused = members.statuses().fetch(members.nodes());
       term = now;
-      changedNanos = System.nanoTime();
+      changedNanos = NodeClock.monotonicNanos();
     }
   }
 
@@ -121,10 +123,9 @@ final class Controller {
     if (after.equals(before)) {
       return;
     }
-    group()
-        .commit(term, after)
-        .completeOnTimeout(Done.getInstance(), COMMIT_SECONDS, TimeUnit.SECONDS)
-        .join();
+    NodeRuntime runtime = NodeRuntime.current();
+    runtime.await(
+        runtime.completeAfter(COMMIT_LIMIT, group().commit(term, after), Done.getInstance()));
     if (!members.identity().map().assignment().equals(after.assignment())) {
       throw new IOException("the metadata group has not confirmed the change");
     }

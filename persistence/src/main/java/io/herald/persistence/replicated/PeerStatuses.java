@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.PollSchedule;
@@ -36,7 +38,7 @@ final class PeerStatuses {
 
   private static final class Peer {
     Optional<NodeStatus> status = Optional.empty();
-    long askedNanos = System.nanoTime(); // when this status was requested
+    long askedNanos = NodeClock.monotonicNanos(); // when this status was requested
     long receivedNanos;
     OptionalLong downSinceNanos = OptionalLong.empty();
     boolean isAsking;
@@ -70,7 +72,7 @@ final class PeerStatuses {
         schedule.due(
             others,
             others.stream().filter(isNeighbor).collect(Collectors.toSet()),
-            System.nanoTime()));
+            NodeClock.monotonicNanos()));
   }
 
   /** Polls the given nodes now, except those for which a request is already pending. */
@@ -117,7 +119,7 @@ final class PeerStatuses {
   }
 
   private CompletableFuture<Void> send(Endpoint node, Peer peer) {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     boolean announces = peer.announces;
     peer.announces = false;
     schedule.onAsked(node, now);
@@ -136,7 +138,7 @@ final class PeerStatuses {
       }
       peer.status = status;
       peer.askedNanos = askedNanos;
-      peer.receivedNanos = System.nanoTime();
+      peer.receivedNanos = NodeClock.monotonicNanos();
       boolean isUp = trusted.filter(node -> !node.isDown()).isPresent();
       peer.downSinceNanos =
           isUp
@@ -157,7 +159,7 @@ final class PeerStatuses {
               .map(node -> send(node, peer(node)))
               .toList();
     }
-    asked.forEach(CompletableFuture::join);
+    asked.forEach(NodeRuntime.current()::await);
     Map<Endpoint, NodeStatus> answers = trusted();
     answers.keySet().retainAll(nodes);
     return answers;
@@ -173,7 +175,10 @@ final class PeerStatuses {
     return select(this::isTrusted);
   }
 
-  /** The statuses of this cluster's nodes that have arrived since a {@link System#nanoTime}. */
+  /**
+   * The statuses of this cluster's nodes that have arrived since a {@link
+   * NodeClock#monotonicNanos}.
+   */
   Map<Endpoint, NodeStatus> receivedSince(long nanos) {
     return select(peer -> peer.receivedNanos - nanos >= 0 && isTrusted(peer));
   }

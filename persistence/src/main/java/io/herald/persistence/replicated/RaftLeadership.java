@@ -4,7 +4,9 @@ import akka.Done;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
-import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.cluster.runtime.TaskThreads;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.config.Endpoint;
@@ -20,7 +22,6 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.ReplicaGroup;
-import io.herald.persistence.replicated.raft.transport.RaftConnections;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.time.Duration;
@@ -38,11 +39,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -63,7 +62,7 @@ import org.slf4j.LoggerFactory;
  */
 final class RaftLeadership implements Leadership {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLeadership.class);
-  private static final long POLL_MILLIS = 250;
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
   /**
    * The flush timeout if the disk is stalled or failing, in which case the flush may never
@@ -84,16 +83,15 @@ final class RaftLeadership implements Leadership {
   private static final Backoff BACKOFF = new Backoff(Duration.ofSeconds(2), Duration.ofMinutes(2));
 
   private final Endpoint self;
-  private final RaftConnections connections;
+  private final TaskThreads calls;
   private final Contacts contacts;
   private final Supplier<Survey> survey;
   private final Standings standings;
   private final Events events;
   private final long electionNanos;
   private final List<Shard> shards = new CopyOnWriteArrayList<>();
-  private final ScheduledThreadPoolExecutor thread =
-      new ScheduledThreadPoolExecutor(
-          1, new DaemonThread("herald-replica-leader"), new ThreadPoolExecutor.DiscardPolicy());
+  private final TaskThreads ownThread = TaskThreads.single("herald-replica-leader");
+  private final Executor thread = ownThread::executeUnlessShutDown;
   private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
   private volatile PeerStatuses statuses; // null until start() is called
   private volatile KeySpace keys; // maps keys to shards; null until track() is called
@@ -120,7 +118,7 @@ final class RaftLeadership implements Leadership {
     volatile Optional<Leader> leader = Optional.empty();
     volatile Optional<String> problem = Optional.empty();
     long highestEpoch;
-    long ledNanos = System.nanoTime(); // when the group last had a known leader
+    long ledNanos = NodeClock.monotonicNanos(); // when the group last had a known leader
     long certainNanos = ledNanos; // when its leader was last confirmed
     boolean isCertain;
 
@@ -129,7 +127,7 @@ final class RaftLeadership implements Leadership {
 
     volatile CompletableFuture<Done> split = CompletableFuture.completedFuture(Done.getInstance());
     final AtomicInteger retries = new AtomicInteger();
-    volatile long retryNanos = System.nanoTime();
+    volatile long retryNanos = NodeClock.monotonicNanos();
 
     Shard(LocalReplica replica) {
       this.replica = replica;
@@ -142,13 +140,13 @@ final class RaftLeadership implements Leadership {
     }
 
     void backOff() {
-      retryNanos = System.nanoTime() + BACKOFF.delay(retries.getAndIncrement()).toNanos();
+      retryNanos = NodeClock.monotonicNanos() + BACKOFF.delay(retries.getAndIncrement()).toNanos();
     }
   }
 
   RaftLeadership(
       ReplicaSettings settings,
-      RaftConnections connections,
+      TaskThreads calls,
       Contacts contacts,
       Supplier<Survey> survey,
       Standings standings,
@@ -157,7 +155,7 @@ final class RaftLeadership implements Leadership {
     this.events = events;
     this.self = settings.self();
     this.electionNanos = settings.failureAfter().toNanos();
-    this.connections = connections;
+    this.calls = calls;
     this.contacts = contacts;
     this.survey = survey;
   }
@@ -172,7 +170,7 @@ final class RaftLeadership implements Leadership {
 
   void start(PeerStatuses others) {
     statuses = others;
-    ReplicationService.repeat(thread, 0, POLL_MILLIS, this::poll);
+    ownThread.repeat(Duration.ZERO, POLL_INTERVAL, this::poll);
   }
 
   /** Starts tracking any new groups. Raft must have started, and calls must not overlap. */
@@ -302,7 +300,7 @@ final class RaftLeadership implements Leadership {
         knows
             || (!group.isVoter()
                 && newest.filter(known -> confirms(known, group.number(), all)).isPresent());
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     shard.certainNanos = shard.isCertain ? now : shard.certainNanos;
     // Reset the timeout after which the group is reported as leaderless. Do so while a
     // leader is known, and right after a disaster recovery has replaced the group,
@@ -352,7 +350,7 @@ final class RaftLeadership implements Leadership {
       return;
     }
     Survey all = survey.get();
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     Set<Endpoint> asked = new HashSet<>();
     for (Shard shard : doubtful) {
       int number = shard.replica.number();
@@ -407,16 +405,16 @@ final class RaftLeadership implements Leadership {
   void review() {
     for (Shard shard : tracked()) {
       if (shard.replica.leads()
-          && System.nanoTime() - shard.retryNanos >= 0
+          && NodeClock.monotonicNanos() - shard.retryNanos >= 0
           && decide(shard.replica, Set.of(), Optional.empty()).isPresent()) {
-        var unused = connections.async(() -> transferUnlessBusy(shard));
+        var unused = calls.async(() -> transferUnlessBusy(shard));
       }
     }
   }
 
   @Override
   public CompletionStage<Done> transfer(int shard, Endpoint to) {
-    return connections.async(
+    return calls.async(
         () -> {
           if (!transferNow(shards.get(shard), Optional.of(to))) {
             throw new IOException("cannot transfer Raft group %d to %s".formatted(shard, to));
@@ -457,7 +455,7 @@ final class RaftLeadership implements Leadership {
     events.onLeaving();
     return CompletableFuture.allOf(
             shards.stream()
-                .map(shard -> connections.async(() -> transferNow(shard, Optional.empty())))
+                .map(shard -> calls.async(() -> transferNow(shard, Optional.empty())))
                 .toArray(CompletableFuture<?>[]::new))
         .handle((done, failure) -> Done.getInstance());
   }
@@ -505,7 +503,7 @@ final class RaftLeadership implements Leadership {
     Transfer transfer = confirmed.get();
     String reason = describe(transfer.reason(), shard.replica);
     int number = shard.replica.number();
-    if (!resignFor(shard, () -> connections.async(() -> handOver(shard, transfer)))) {
+    if (!resignFor(shard, () -> calls.async(() -> handOver(shard, transfer)))) {
       LOG.info("Could not transfer leadership of Raft group {} to {}", number, transfer.to());
       shard.backOff();
       return false;
@@ -573,7 +571,7 @@ final class RaftLeadership implements Leadership {
     BooleanSupplier isReplaced =
         () -> shard.leader.filter(known -> !known.node().equals(self)).isPresent();
     CompletableFuture<Boolean> asked =
-        connections.async(() -> group.transferLeadership(target)).exceptionally(failure -> false);
+        calls.async(() -> group.transferLeadership(target)).exceptionally(failure -> false);
     await(() -> asked.isDone() || isReplaced.getAsBoolean(), Timeouts.RAFT_TRANSFER.toNanos());
     if (asked.getNow(false) || isReplaced.getAsBoolean()) {
       return true;
@@ -586,11 +584,11 @@ final class RaftLeadership implements Leadership {
   }
 
   private void await(BooleanSupplier condition, long timeoutNanos) {
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     while (!condition.getAsBoolean()
         && !closed.isDone()
-        && System.nanoTime() - begun < timeoutNanos) {
-      LockSupport.parkNanos(TRANSFER_POLL_NANOS);
+        && NodeClock.monotonicNanos() - begun < timeoutNanos) {
+      NodeRuntime.current().pause(TRANSFER_POLL_NANOS);
     }
   }
 
@@ -599,7 +597,7 @@ final class RaftLeadership implements Leadership {
     var prepared =
         none.thenComposeAsync(
             any -> listener == null ? none : listener.prepareTransfer(group), thread);
-    CompletableFuture.anyOf(prepared, closed).join();
+    NodeRuntime.current().await(CompletableFuture.anyOf(prepared, closed));
   }
 
   /**
@@ -660,21 +658,21 @@ final class RaftLeadership implements Leadership {
     }
     boolean isDiskUnusable = condition().hasSickDisk() && !condition().canLead();
     long flushMillis = isDiskUnusable ? FLUSH_MILLIS_FAILING : Timeouts.RAFT_FLUSH.toMillis();
-    var deadline =
-        new CompletableFuture<Done>()
-            .completeOnTimeout(Done.getInstance(), flushMillis, TimeUnit.MILLISECONDS);
-
-    return CompletableFuture.completedFuture(shard.rules)
-        .thenComposeAsync(rules -> rules.transfer(deadline, transfer), thread)
-        .exceptionally(failure -> false)
-        .applyToEither(closed, Function.identity())
-        .join();
+    NodeRuntime runtime = NodeRuntime.current();
+    CompletableFuture<Done> deadline =
+        runtime.completeAfter(
+            Duration.ofMillis(flushMillis), new CompletableFuture<>(), Done.getInstance());
+    return runtime.await(
+        CompletableFuture.completedFuture(shard.rules)
+            .thenComposeAsync(rules -> rules.transfer(deadline, transfer), thread)
+            .exceptionally(failure -> false)
+            .applyToEither(closed, Function.identity()));
   }
 
   /** Stops leading all groups, without waiting for the listener to stop their topics. */
   void close() {
     closed.complete(false);
     onRaftEvent();
-    thread.shutdown();
+    ownThread.shutDown();
   }
 }

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated;
 
+import io.herald.cluster.runtime.NodeClock;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.TimeUnit;
@@ -8,7 +9,7 @@ import java.util.concurrent.TimeUnit;
  * Decides whether a replica keeps up with its group. Like Kafka's {@code replica.lag.time.max.ms},
  * it measures time rather than entries, so the result does not depend on the load: the lag is the
  * time between an entry's commit and its local application. Times come from {@link
- * System#nanoTime}.
+ * NodeClock#monotonicNanos}.
  *
  * <pre>
  *            applied what the leader had committed 3 s ago

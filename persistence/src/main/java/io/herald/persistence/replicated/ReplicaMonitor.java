@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated;
 
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.NodeHealth.Condition;
@@ -107,19 +108,19 @@ final class ReplicaMonitor {
     private long applied;
     private int copiedPercent;
     private long fetchedBytes;
-    private long progressedAt = System.nanoTime();
+    private long progressedAt = NodeClock.monotonicNanos();
     private boolean hasWarned;
     private boolean wasInSync;
     private Optional<String> problem = Optional.empty();
 
     Replica(LocalReplica group, UUID id, boolean isNew) {
       this.id = id;
-      this.countsFromNanos = System.nanoTime() + (isNew ? NEW_REPLICA_NANOS : 0);
+      this.countsFromNanos = NodeClock.monotonicNanos() + (isNew ? NEW_REPLICA_NANOS : 0);
       this.group = group;
     }
 
     ReplicaSummary measure(List<ReplicaStatus> others, boolean hasSickDisk) {
-      long now = System.nanoTime();
+      long now = NodeClock.monotonicNanos();
       Optional<ReplicaStatus> own = group.status();
       RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
       isVoter = own.map(status -> status.hasMember(status.self())).orElse(false);
@@ -180,7 +181,7 @@ final class ReplicaMonitor {
     private void updateProblem(boolean isInSync) {
       boolean isLagging =
           (isVoter || isListedByLeader)
-              && System.nanoTime() - countsFromNanos >= 0
+              && NodeClock.monotonicNanos() - countsFromNanos >= 0
               && !lag.isCaughtUp()
               && (lag.entries() > 0 || group.hasLeader());
       problem =

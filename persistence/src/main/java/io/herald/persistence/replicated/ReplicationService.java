@@ -8,10 +8,10 @@ import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaSummary;
-import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RaftBusyTimes;
+import io.herald.cluster.runtime.TaskThreads;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.IoCallable;
 import io.herald.common.retry.LogLimit;
@@ -74,8 +74,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
@@ -123,13 +121,14 @@ public final class ReplicationService
   private record OwnArchive(String proof, int id) {}
 
   private final ReplicaSettings settings;
+  private final TaskThreads calls = TaskThreads.unbounded("herald-replica-task");
   private final RaftConnections connections;
   private final LocalServer server;
   private final StatusExchange exchange;
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
   private final DiskMonitor disk = new DiskMonitor(groups);
   private final ReplicaRestarter restarter = new ReplicaRestarter();
-  private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(groups);
+  private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(groups, calls);
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
   private final Contacts contacts;
@@ -138,13 +137,13 @@ public final class ReplicationService
   private final LinkReadiness links;
   private final StartupProgress startup;
   private final CompletableFuture<Done> started = new CompletableFuture<>();
-  private final ScheduledExecutorService syncing = thread("herald-replica-sync");
-  private final ScheduledExecutorService joining = thread("herald-replica-join");
-  private final ScheduledExecutorService controlling = thread("herald-replica-controller");
-  private final ScheduledExecutorService comparing = thread("herald-replica-compare");
-  private final ScheduledExecutorService watching = thread("herald-replica-watch");
-  private final ScheduledExecutorService sampling = thread("herald-replica-health");
-  private final ScheduledExecutorService monitoring = thread("herald-replica-monitor");
+  private final TaskThreads syncing = TaskThreads.single("herald-replica-sync");
+  private final TaskThreads joining = TaskThreads.single("herald-replica-join");
+  private final TaskThreads controlling = TaskThreads.single("herald-replica-controller");
+  private final TaskThreads comparing = TaskThreads.single("herald-replica-compare");
+  private final TaskThreads watching = TaskThreads.single("herald-replica-watch");
+  private final TaskThreads sampling = TaskThreads.single("herald-replica-health");
+  private final TaskThreads monitoring = TaskThreads.single("herald-replica-monitor");
   private final ArchiveProofs archiveProofs = new ArchiveProofs();
   private volatile OwnArchive archive = new OwnArchive("", 0);
   private volatile boolean lacksArchive;
@@ -163,10 +162,6 @@ public final class ReplicationService
   private volatile OperatorRequests requests; // null until start() is called
   private ReplicaComparison comparison;
 
-  private static ScheduledExecutorService thread(String name) {
-    return Executors.newSingleThreadScheduledExecutor(new DaemonThread(name));
-  }
-
   public ReplicationService(ReplicaSettings settings) {
     this.settings = settings;
     this.connections =
@@ -181,7 +176,7 @@ public final class ReplicationService
         new Standings(settings.self(), server.probes(), health::health, () -> statuses.trusted());
     this.leadership =
         new RaftLeadership(
-            settings, connections, contacts, this::survey, standings, new LeadershipEvents());
+            settings, calls, contacts, this::survey, standings, new LeadershipEvents());
     this.links = new LinkReadiness(settings.self());
     this.startup = new StartupProgress(settings.failureAfter());
   }
@@ -196,7 +191,9 @@ public final class ReplicationService
     space = DiskSpace.of(store);
     DiskIdentity checked =
         new StartupDiskCheck(settings, store, exchange)
-            .identify(isAble -> startup.mayBootstrap(isAble, settings.seeds(), System.nanoTime()));
+            .identify(
+                isAble ->
+                    startup.mayBootstrap(isAble, settings.seeds(), NodeClock.monotonicNanos()));
     identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
     for (int group : checked.claims().keySet()) {
       if (checked.superseded(group)) {
@@ -208,7 +205,7 @@ public final class ReplicationService
     members =
         new GroupMembership(settings, store, identity, groups, leadership, statuses, restarter);
     if (!checked.claims().isEmpty()) { // a restart
-      health.coolDown(System.nanoTime());
+      health.coolDown(NodeClock.monotonicNanos());
     }
     controller = new Controller(members, this::survey);
     comparison = new ReplicaComparison(settings.self(), groups, comparing);
@@ -226,32 +223,20 @@ public final class ReplicationService
   }
 
   private void startTasks() {
-    repeat(joining, 0, JOIN_MILLIS, new JoinTask()::run);
-    repeat(controlling, 0, CONTROL_MILLIS, controller::round);
-    repeat(syncing, 0, REPAIR_MILLIS, this::checkDisks);
-    repeat(syncing, 1000, SYNC_MILLIS, this::maintainGroups);
-    repeat(watching, 1000, WATCH_MILLIS, this::watchGroups);
-    repeat(sampling, 0, 1000 / DiskWindow.SAMPLES_PER_SECOND, new HealthTask()::run);
-    repeat(monitoring, 0, PollSchedule.TICK.toMillis(), new PeerTask()::run);
-    repeat(monitoring, LOG_MILLIS, LOG_MILLIS, this::logObstacle);
-    repeat(comparing, DAY_MILLIS, DAY_MILLIS, () -> compareReplicas(true));
-  }
-
-  /**
-   * Runs a task periodically, and logs its exceptions. An uncaught exception would cancel all later
-   * runs, so that the Raft log, for example, would never be purged again.
-   */
-  static void repeat(
-      ScheduledExecutorService thread, long firstMillis, long millis, Runnable task) {
-    Runnable guarded =
-        () -> {
-          try {
-            task.run();
-          } catch (Throwable e) {
-            LOG.warn("Cannot maintain the Raft groups; retrying", e);
-          }
-        };
-    var unused = thread.scheduleWithFixedDelay(guarded, firstMillis, millis, TimeUnit.MILLISECONDS);
+    joining.repeat(Duration.ZERO, Duration.ofMillis(JOIN_MILLIS), new JoinTask()::run);
+    controlling.repeat(Duration.ZERO, Duration.ofMillis(CONTROL_MILLIS), controller::round);
+    syncing.repeat(Duration.ZERO, Duration.ofMillis(REPAIR_MILLIS), this::checkDisks);
+    syncing.repeat(Duration.ofMillis(1000), Duration.ofMillis(SYNC_MILLIS), this::maintainGroups);
+    watching.repeat(Duration.ofMillis(1000), Duration.ofMillis(WATCH_MILLIS), this::watchGroups);
+    sampling.repeat(
+        Duration.ZERO,
+        Duration.ofMillis(1000 / DiskWindow.SAMPLES_PER_SECOND),
+        new HealthTask()::run);
+    monitoring.repeat(Duration.ZERO, PollSchedule.TICK, new PeerTask()::run);
+    monitoring.repeat(
+        Duration.ofMillis(LOG_MILLIS), Duration.ofMillis(LOG_MILLIS), this::logObstacle);
+    comparing.repeat(
+        Duration.ofMillis(DAY_MILLIS), Duration.ofMillis(DAY_MILLIS), () -> compareReplicas(true));
   }
 
   private long tickMillis() {
@@ -331,7 +316,7 @@ public final class ReplicationService
     status.ifPresent(
         its ->
             archiveProofs.received(
-                its.self().node(), its.activity().archiveProof(), System.nanoTime()));
+                its.self().node(), its.activity().archiveProof(), NodeClock.monotonicNanos()));
     leadership.onRaftEvent();
   }
 
@@ -365,7 +350,7 @@ public final class ReplicationService
       if (startup.isAdmitted()
           && own.founds(group.number())) { // bootstrap now, because clients are waiting
         var unused =
-            connections.async(
+            calls.async(
                 () -> {
                   group.bootstrap();
                   return Done.getInstance();
@@ -420,8 +405,8 @@ public final class ReplicationService
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot join the Raft groups yet", e);
         if (e instanceof IOException
-            && !joining.isShutdown()
-            && joinLog.allows(System.nanoTime())) {
+            && !joining.isShutDown()
+            && joinLog.allows(NodeClock.monotonicNanos())) {
           LOG.warn("Cannot store this node's membership; retrying: {}", e.toString());
         }
       }
@@ -433,7 +418,7 @@ public final class ReplicationService
           && groups.get(next).leads()
           && !leadership.damper().isLoading()) {
         var unused =
-            connections.async(
+            calls.async(
                 () -> {
                   leadership.trySplit(next);
                   return Done.getInstance();
@@ -453,7 +438,8 @@ public final class ReplicationService
           entry.cluster().isPresent()
               && answers.values().stream().allMatch(other -> other.cluster().isEmpty());
 
-      boolean mayBootstrap = startup.mayBootstrap(isNew, settings.seeds(), System.nanoTime());
+      boolean mayBootstrap =
+          startup.mayBootstrap(isNew, settings.seeds(), NodeClock.monotonicNanos());
       if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
         Optional<String> id =
             answers.values().stream()
@@ -502,14 +488,15 @@ public final class ReplicationService
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot balance Raft leadership yet", e);
       }
-      startup.onBalancing(isBalanced, System.nanoTime());
+      startup.onBalancing(isBalanced, NodeClock.monotonicNanos());
     }
   }
 
   private synchronized void checkAdmitted(Optional<String> fatalReason) {
     leaderHasChanged();
     if (!startup.isAdmitted()
-        && startup.onGroups(groups.stream().map(members::progress).toList(), System.nanoTime())) {
+        && startup.onGroups(
+            groups.stream().map(members::progress).toList(), NodeClock.monotonicNanos())) {
       startup.admit();
       updateHealth();
     }
@@ -608,7 +595,7 @@ public final class ReplicationService
     private int samples;
 
     void run() {
-      long now = System.nanoTime();
+      long now = NodeClock.monotonicNanos();
       groups.forEach(each -> each.group().queue().expire(now));
       groups.forEach(this::timeRatis);
       Set<Endpoint> neighbors = groups.isEmpty() ? Set.of() : members.neighbors();
@@ -678,7 +665,7 @@ public final class ReplicationService
           .ifPresent(
               error -> problems.put(Condition.DISK_FAILING, "its disk is failing (" + error + ")"));
       stopReason().ifPresent(reason -> problems.put(Condition.STOPPED, reason));
-      if (health.update(problems, contacts.nodes(), System.nanoTime())) {
+      if (health.update(problems, contacts.nodes(), NodeClock.monotonicNanos())) {
         statuses.announce();
       }
     }
@@ -694,7 +681,7 @@ public final class ReplicationService
 
     @Override
     public void onOutranked() {
-      health.coolDown(System.nanoTime());
+      health.coolDown(NodeClock.monotonicNanos());
     }
   }
 
@@ -706,14 +693,14 @@ public final class ReplicationService
   /** Measures the replicas' lag, and keeps the statuses of the other nodes current. */
   private final class PeerTask {
     private final LogLimit archiveLog = new LogLimit(Duration.ofHours(1));
-    private long measuredNanos = System.nanoTime();
+    private long measuredNanos = NodeClock.monotonicNanos();
 
     void run() {
       if (groups.isEmpty()) {
         return;
       }
       long since = measuredNanos;
-      measuredNanos = System.nanoTime();
+      measuredNanos = NodeClock.monotonicNanos();
       monitor.measure(statuses.receivedSince(since), startup.isComplete(), health().condition());
       members.observe();
       Set<Endpoint> neighbors = members.neighbors();
@@ -729,7 +716,7 @@ public final class ReplicationService
           new HashMap<>(Map.of(settings.self(), activity()));
       statuses.trusted().forEach((node, status) -> responding.put(node, status.activity()));
       lacksArchive = Survey.withoutArchive(responding).contains(settings.self());
-      if (lacksArchive && !contacts.isStarting() && archiveLog.allows(System.nanoTime())) {
+      if (lacksArchive && !contacts.isStarting() && archiveLog.allows(NodeClock.monotonicNanos())) {
         LOG.warn(
             "This node has not read the --archive that the other nodes use,"
                 + " so it is transferring leadership of its topics to them");
@@ -743,7 +730,7 @@ public final class ReplicationService
     }
 
     private void checkLinks(Survey all) {
-      links.update(all.links(), System.nanoTime());
+      links.update(all.links(), NodeClock.monotonicNanos());
       statuses.request(all.withMissingLinks());
     }
   }
@@ -794,7 +781,7 @@ public final class ReplicationService
             .distinct()
             .filter(node -> !node.equals(settings.self()))
             .toList();
-    return archiveProofs.of(others, System.nanoTime());
+    return archiveProofs.of(others, NodeClock.monotonicNanos());
   }
 
   @Override
@@ -813,9 +800,9 @@ public final class ReplicationService
 
   /** Stops Raft on this node; the others continue if they form a quorum. */
   private void stopReplication(String message) {
-    if (!syncing.isShutdown() && stopReason.compareAndSet(null, message)) {
+    if (!syncing.isShutDown() && stopReason.compareAndSet(null, message)) {
       LOG.error("{}", message);
-      var unused = CompletableFuture.runAsync(this::stop);
+      calls.executeUnlessShutDown(this::stop);
     }
   }
 
@@ -860,7 +847,7 @@ public final class ReplicationService
   }
 
   private <T> CompletionStage<T> onceAdmitted(IoCallable<T> request) {
-    return connections.async(
+    return calls.async(
         () -> {
           requireAdmitted();
           return request.run();
@@ -906,7 +893,7 @@ public final class ReplicationService
    *     why
    */
   public CompletionStage<RecoveryReport> recover(Set<Endpoint> lost, boolean isDryRun) {
-    return started.thenCompose(done -> connections.async(() -> requests.recover(lost, isDryRun)));
+    return started.thenCompose(done -> calls.async(() -> requests.recover(lost, isDryRun)));
   }
 
   private void leaderHasChanged() {
@@ -1041,7 +1028,7 @@ public final class ReplicationService
     return RemoteReplica.withRetries(
         () -> members.allIds(here),
         LISTING_RETRY_NANOS,
-        failure -> startup.isAdmitted() && !syncing.isShutdown());
+        failure -> startup.isAdmitted() && !syncing.isShutDown());
   }
 
   /**
@@ -1062,7 +1049,7 @@ public final class ReplicationService
         failure ->
             !(failure instanceof FileSystemException
                 || failure instanceof IllegalStateException
-                || syncing.isShutdown());
+                || syncing.isShutDown());
     return new Backup(() -> RemoteReplica.withRetries(attempt, BACKUP_RETRY_NANOS, mayPass));
   }
 
@@ -1118,14 +1105,14 @@ public final class ReplicationService
   /** Disconnects from the other nodes. The store must still be open. */
   @Override
   public void close() throws IOException {
-    syncing.shutdown();
-    joining.shutdown();
-    controlling.shutdown();
+    syncing.shutDown();
+    joining.shutDown();
+    controlling.shutDown();
     leadership.close();
-    monitoring.shutdown();
-    comparing.shutdownNow();
-    watching.shutdownNow();
-    sampling.shutdown();
+    monitoring.shutDown();
+    comparing.shutDownNow();
+    watching.shutDownNow();
+    sampling.shutDown();
     groups.forEach(group -> group.group().close());
     try (connections) {
       if (server.hasStarted()) {
@@ -1133,6 +1120,8 @@ public final class ReplicationService
         server.close();
         groups.forEach(group -> group.group().onLeaderChanged(""));
       }
+    } finally {
+      calls.shutDown();
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.disk;
 
 import akka.Done;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.IoCallable;
 import io.herald.persistence.journal.DiskSpace;
@@ -353,9 +354,11 @@ public final class Detachment {
       List<CompletableFuture<?>> all =
           Proposal.apply(entry.term(), content, change -> keys.apply(store, change), map -> {});
       changes += all.size();
-      CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
-          .exceptionally(failure -> null) // ignore duplicates; the store tracks real failures
-          .join();
+      // Ignore duplicates; the store tracks real failures.
+      NodeRuntime.current()
+          .await(
+              CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
+                  .exceptionally(failure -> null));
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
       LOG.debug("Skipped an unreadable change, as all nodes do", malformed);
     }

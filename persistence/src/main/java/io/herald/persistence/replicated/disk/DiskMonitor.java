@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.disk;
 
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace;
@@ -110,7 +111,8 @@ public final class DiskMonitor implements PeerDisks {
   private final Map<Integer, Long> deletedBytes = new ConcurrentHashMap<>(); // by group
   private boolean wasOtherShort; // a peer was low on space at the last poll; polling thread only
   private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1)); // repair thread only
-  private long intactNanos = System.nanoTime(); // last time all logs were intact; repair thread
+  private long intactNanos =
+      NodeClock.monotonicNanos(); // last time all logs were intact; repair thread
   private volatile Optional<String> repairError = Optional.empty(); // of the last repair
   private volatile Optional<String> syncError = Optional.empty(); // of the last sync
   private volatile boolean hasYielded; // topics were failed over because the disk is full
@@ -213,7 +215,7 @@ public final class DiskMonitor implements PeerDisks {
           .ifPresent(last -> reports.put(group.number(), last));
       Optional<ReplicaStatus> replica = group.status();
       if (replica.isPresent()) {
-        var now = new Committed(0, replica.get().committed(), System.nanoTime());
+        var now = new Committed(0, replica.get().committed(), NodeClock.monotonicNanos());
         long index = committed.merge(group, now, Committed::then).older();
         List<ReplicaDisk> copies = copies(group, answers, index);
         wasOtherShort |=
@@ -357,11 +359,11 @@ public final class DiskMonitor implements PeerDisks {
   /** Repairs damaged logs by copying them from other nodes. */
   public void repair() {
     if (machines().stream().allMatch(ReplicaStateMachine::isIntact)) {
-      intactNanos = System.nanoTime();
+      intactNanos = NodeClock.monotonicNanos();
       repairError = Optional.empty();
       return;
     }
-    if (System.nanoTime() - intactNanos > REPORT_NANOS) {
+    if (NodeClock.monotonicNanos() - intactNanos > REPORT_NANOS) {
       machines().forEach(ReplicaStateMachine::reportDamage);
     }
     Optional<String> error = Optional.empty();
@@ -374,7 +376,7 @@ public final class DiskMonitor implements PeerDisks {
         }
       } catch (IOException e) {
         error = Optional.of(describe(e));
-        if (failureLog.allows(System.nanoTime())) {
+        if (failureLog.allows(NodeClock.monotonicNanos())) {
           LOG.warn(
               "Cannot repair this node's replica because its disk is failing ({}); retrying",
               error.get());

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.disk;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.replicated.membership.DiskIdentity;
@@ -34,7 +35,7 @@ public final class ReplicaRestarter {
     volatile Optional<String> error = Optional.empty(); // the latest disk error
     long syncedIndex;
     int attempts;
-    long nextNanos = System.nanoTime();
+    long nextNanos = NodeClock.monotonicNanos();
   }
 
   /** The disk error that keeps a replica stopped; empty if there is none. */
@@ -53,8 +54,8 @@ public final class ReplicaRestarter {
     Restarts state = restarts.computeIfAbsent(replica, first -> new Restarts());
     if (!replica.isSuspended()) {
       suspend(replica, state);
-    } else if (System.nanoTime() - state.nextNanos >= 0) {
-      state.nextNanos = System.nanoTime() + BACKOFF.delay(state.attempts++).toNanos();
+    } else if (NodeClock.monotonicNanos() - state.nextNanos >= 0) {
+      state.nextNanos = NodeClock.monotonicNanos() + BACKOFF.delay(state.attempts++).toNanos();
       try {
         restart(replica, state);
       } catch (IOException | RuntimeException e) {
@@ -64,7 +65,7 @@ public final class ReplicaRestarter {
   }
 
   private void suspend(LocalReplica replica, Restarts state) throws IOException {
-    if (System.nanoTime() - state.nextNanos > STABLE_AFTER.toNanos()) {
+    if (NodeClock.monotonicNanos() - state.nextNanos > STABLE_AFTER.toNanos()) {
       state.attempts = 0;
     }
     state.error = Optional.empty();
@@ -90,7 +91,7 @@ public final class ReplicaRestarter {
 
   private void onError(LocalReplica replica, Restarts state, Throwable error) {
     state.error = Optional.of(DiskMonitor.describe(error));
-    if (failureLog.allows(System.nanoTime())) {
+    if (failureLog.allows(NodeClock.monotonicNanos())) {
       LOG.warn(
           "This node's replica of Raft group {} has stopped after a disk error ({}). It restarts"
               + " from its files as soon as the disk works. If this continues, free up space or"

@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated.disk;
 
 import io.herald.cluster.runtime.Incident;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
@@ -34,7 +36,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -130,7 +131,7 @@ public record StartupDiskCheck(
     LOG.info(
         "This node has been removed from the cluster; deleting its data and joining as a new node");
     for (String id : ReplicaStateMachine.allIds(store, any -> true)) {
-      store.purgeHere(id).join();
+      NodeRuntime.current().await(store.purgeHere(id));
     }
     store.syncAll();
     for (Path group : files(removed)) {
@@ -185,10 +186,10 @@ public record StartupDiskCheck(
         throw new IllegalStateException(entry.reason());
       } else if (delay.hasPassed(entry.cluster().isPresent())) {
         return entry.cluster().orElseThrow();
-      } else if (entry.cluster().isEmpty() && lines.allows(System.nanoTime())) {
+      } else if (entry.cluster().isEmpty() && lines.allows(NodeClock.monotonicNanos())) {
         LOG.info("{}{}", entry.reason(), Endpoint.unresolvedAmong(seeds));
       }
-      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+      NodeRuntime.current().pause(POLL_INTERVAL.toNanos());
       if (Thread.currentThread().isInterrupted()) {
         throw new InterruptedIOException("interrupted while waiting for the seeds");
       }

@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.file.IoCallable;
 import io.herald.persistence.journal.CopyTarget;
@@ -177,7 +178,8 @@ final class CatchUp {
       var unused =
           last.put(id, before.thenCompose(done -> store.apply(change).thenApply(any -> null)));
     }
-    CompletableFuture.allOf(last.values().toArray(CompletableFuture<?>[]::new)).join();
+    NodeRuntime.current()
+        .await(CompletableFuture.allOf(last.values().toArray(CompletableFuture<?>[]::new)));
   }
 
   /**
@@ -189,7 +191,7 @@ final class CatchUp {
   void replace(String id, long highest) throws IOException {
     source.verify(id); // check before deleting: the damaged local log may be the best one left
     store.markIncomplete(id, highest);
-    store.replaceLog(id, target -> fill(id, target)).join();
+    NodeRuntime.current().await(store.replaceLog(id, target -> fill(id, target)));
   }
 
   private void fill(String id, CopyTarget target) throws IOException {

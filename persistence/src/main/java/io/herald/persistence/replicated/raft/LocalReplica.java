@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
@@ -86,10 +88,10 @@ public final class LocalReplica {
   private volatile boolean hasWithdrawn;
   private volatile boolean isSuspended;
   private long formerBytes; // bytes applied by earlier state machines; guarded by this
-  private long updatedNanos = System.nanoTime(); // the last successful update or warning
+  private long updatedNanos = NodeClock.monotonicNanos(); // the last successful update or warning
   private OptionalLong unsavedTerm = OptionalLong.empty(); // at the last call of diskError()
   private long unsavedSinceNanos;
-  private long askedNanos = System.nanoTime() - ASK_AGAIN_NANOS;
+  private long askedNanos = NodeClock.monotonicNanos() - ASK_AGAIN_NANOS;
 
   /**
    * Creates an instance that is inactive until {@link #start}.
@@ -276,9 +278,9 @@ public final class LocalReplica {
     OptionalLong term = group.unsavedTerm();
     if (term.isEmpty() || !term.equals(unsavedTerm)) {
       unsavedTerm = term;
-      unsavedSinceNanos = System.nanoTime();
+      unsavedSinceNanos = NodeClock.monotonicNanos();
     }
-    return System.nanoTime() - unsavedSinceNanos > Timeouts.FAILOVER.toNanos()
+    return NodeClock.monotonicNanos() - unsavedSinceNanos > Timeouts.FAILOVER.toNanos()
         ? Optional.of(new IOException("the vote could not be written"))
         : machine.flatMap(ReplicaStateMachine::diskError);
   }
@@ -439,14 +441,14 @@ public final class LocalReplica {
 
   /** Records a successful {@link #update}. Call this on the same thread as that method. */
   public void onUpdated() {
-    updatedNanos = System.nanoTime();
+    updatedNanos = NodeClock.monotonicNanos();
   }
 
   /** Logs a failed update, with a warning once a minute while updates keep failing. */
   public void onUpdateFailed(Exception failure) {
     LOG.debug("Cannot update this node's replica of Raft group {} yet", number, failure);
-    if (System.nanoTime() - updatedNanos >= WARN_NANOS) {
-      updatedNanos = System.nanoTime();
+    if (NodeClock.monotonicNanos() - updatedNanos >= WARN_NANOS) {
+      updatedNanos = NodeClock.monotonicNanos();
       LOG.warn(
           "Cannot add or remove a replica of Raft group {}; retrying: {}",
           number,
@@ -594,7 +596,7 @@ public final class LocalReplica {
     discardQuarantine();
     for (String id : ReplicaStateMachine.allIds(store, group.keys())) {
       if (!identity.current().recovers(id)) {
-        store.purgeHere(id).join();
+        NodeRuntime.current().await(store.purgeHere(id));
       }
     }
     identity.update(own -> own.releasing(number));
@@ -602,7 +604,7 @@ public final class LocalReplica {
 
   /** Asks the leader to add this replica as a member once it has caught up. */
   private void requestMembership() {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     Optional<ReplicaStatus> leader = seenLeader;
     if (leader.isPresent() && now - askedNanos >= ASK_AGAIN_NANOS) {
       askedNanos = now;

@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.StoreCopy;
@@ -37,8 +39,8 @@ public final class RaftBudget {
 
   RaftBudget(ReplicaSettings settings) {
     this.settings = settings;
-    this.received = new ByteThrottle(settings.catchUpRate(), System.nanoTime());
-    this.served = new ByteThrottle(settings.catchUpRate(), System.nanoTime());
+    this.received = new ByteThrottle(settings.catchUpRate(), NodeClock.monotonicNanos());
+    this.served = new ByteThrottle(settings.catchUpRate(), NodeClock.monotonicNanos());
   }
 
   ByteThrottle received() {
@@ -82,7 +84,7 @@ public final class RaftBudget {
 
   /** The most bytes that a replica may send or request in one response of a catch-up. */
   int pageBytesMax() {
-    long all = Runtime.getRuntime().maxMemory() / HEAP_PER_PAGES;
+    long all = NodeRuntime.current().heapBytes() / HEAP_PER_PAGES;
     long share = all / Math.max(FULL_SHARES, listed.size());
     return (int) Math.max(StoreCopy.PAGE_BYTES, Math.min(PAGE_BYTES_MAX, share));
   }

@@ -2,6 +2,8 @@ package io.herald.persistence.replicated.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.TaskThreads;
 import io.herald.config.Endpoint;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.Backup;
@@ -14,7 +16,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -101,10 +102,12 @@ public final class RemoteBackupPart implements Backup.Part {
     private static final long SILENCE_NANOS = TimeUnit.MINUTES.toNanos(10);
 
     private final List<LocalReplica> groups;
+    private final TaskThreads threads;
     private final Map<Long, Served> served = new HashMap<>();
 
     /** {@code groups} is a live view of the local replicas, indexed by group number. */
-    public Source(List<LocalReplica> groups) {
+    public Source(List<LocalReplica> groups, TaskThreads threads) {
+      this.threads = threads;
       this.groups = groups;
     }
 
@@ -113,7 +116,7 @@ public final class RemoteBackupPart implements Backup.Part {
       private long requests;
       private ByteBuffer last;
       private boolean hasEnded; // also set on failure, so that a retry fails too
-      private volatile long askedNanos = System.nanoTime();
+      private volatile long askedNanos = NodeClock.monotonicNanos();
 
       Served(LocalBackupPart part) {
         this.part = part;
@@ -177,7 +180,7 @@ public final class RemoteBackupPart implements Backup.Part {
       if (found == null) {
         throw new IOException("a node that was serving part of the backup has restarted");
       }
-      found.askedNanos = System.nanoTime();
+      found.askedNanos = NodeClock.monotonicNanos();
       return found.answer(request.number());
     }
 
@@ -193,7 +196,7 @@ public final class RemoteBackupPart implements Backup.Part {
 
     /** Aborts backups whose pages are no longer being requested. */
     public void endSilent() {
-      long now = System.nanoTime();
+      long now = NodeClock.monotonicNanos();
       endAll(backup -> now - backup.askedNanos > SILENCE_NANOS);
     }
 
@@ -210,15 +213,14 @@ public final class RemoteBackupPart implements Backup.Part {
         served.values().removeAll(ended);
       }
       for (Served backup : ended) {
-        var unused =
-            CompletableFuture.runAsync(
-                () -> {
-                  try {
-                    backup.close();
-                  } catch (IOException e) {
-                    LOG.warn("Cannot delete the temporary files of a backup: {}", e.toString());
-                  }
-                });
+        threads.executeUnlessShutDown(
+            () -> {
+              try {
+                backup.close();
+              } catch (IOException e) {
+                LOG.warn("Cannot delete the temporary files of a backup: {}", e.toString());
+              }
+            });
       }
     }
   }

@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.IoCallable;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.journal.LogChecksum;
@@ -20,7 +22,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
@@ -165,12 +166,12 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
   public static <T> T withRetries(
       IoCallable<T> attempt, long timeoutNanos, Predicate<Exception> isRetryable)
       throws IOException {
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     for (int retries = 0; ; retries++) {
       try {
         return attempt.run();
       } catch (IOException | RuntimeException failure) {
-        boolean isLate = System.nanoTime() - begun > timeoutNanos;
+        boolean isLate = NodeClock.monotonicNanos() - begun > timeoutNanos;
         if (!isRetryable.test(failure)
             || Thread.currentThread().isInterrupted()
             || (isLate && failure instanceof BehindException)) {
@@ -179,7 +180,7 @@ public record RemoteReplica(ReplicaGroup group, RaftMember member, BooleanSuppli
           throw new IOException(
               "cannot use another node's replica: " + failure.getMessage(), failure);
         }
-        LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
+        NodeRuntime.current().pause(BACKOFF.delay(retries).toNanos());
       }
     }
   }

@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.SendWindow;
 import io.herald.persistence.journal.ByteThrottle;
 import io.herald.persistence.journal.StoreCopy;
@@ -11,7 +13,6 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Reads the data for a {@link CatchUp} from another node. It fetches one page at a time, and a
@@ -59,7 +60,7 @@ final class RemoteSource implements CatchUp.Source {
 
   @Override
   public Page read(List<Position> positions, boolean takesFiles) throws IOException {
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     Page page = remote.page(positions, index, takesFiles, pageBytes());
     received(page.changes().stream().mapToLong(ByteBuffer::remaining).sum(), begun);
     return page;
@@ -67,7 +68,7 @@ final class RemoteSource implements CatchUp.Source {
 
   @Override
   public ByteBuffer readFile(FileOffer file, long offset) throws IOException {
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     ByteBuffer part = remote.file(file, offset, pageBytes());
     received(part.remaining(), begun);
     return part;
@@ -79,7 +80,7 @@ final class RemoteSource implements CatchUp.Source {
 
   private void received(long bytes, long requestedNanos) {
     window.update(bytes, requestedNanos);
-    window.update(0, System.nanoTime());
+    window.update(0, NodeClock.monotonicNanos());
   }
 
   @Override
@@ -96,15 +97,15 @@ final class RemoteSource implements CatchUp.Source {
       unchargedBytes = 0;
       RemoteReplica.Charged theirs = remote.charge(charged);
       exemption.ingested(theirs.appliedBytes());
-      long now = System.nanoTime();
+      long now = NodeClock.monotonicNanos();
       pauseUntil(now + Math.max(theirs.pauseNanos(), throttle.get().charge(charged, now)));
     }
     isOpen.run();
   }
 
   private void pauseUntil(long nanos) {
-    while (nanos - System.nanoTime() > 0 && remote.isWorthWaiting().getAsBoolean()) {
-      LockSupport.parkNanos(Math.min(CHECK_NANOS, nanos - System.nanoTime()));
+    while (nanos - NodeClock.monotonicNanos() > 0 && remote.isWorthWaiting().getAsBoolean()) {
+      NodeRuntime.current().pause(Math.min(CHECK_NANOS, nanos - NodeClock.monotonicNanos()));
     }
   }
 }

@@ -2,6 +2,8 @@ package io.herald.persistence.replicated.raft;
 
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.membership.ReplicaReport.Difference;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.partition.PartitionId;
@@ -21,7 +23,6 @@ import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.protocol.exceptions.StateMachineException;
@@ -167,7 +168,8 @@ public final class ReplicaComparison {
     /** Reports a difference between the replicas, or throws if a split or move has caused it. */
     private void confirm(Difference difference) throws IOException {
       // Catch up first, because the other node may already have applied a split or move.
-      var unused = group.group().readBarrier().handle((done, noLeader) -> done).join();
+      var unused =
+          NodeRuntime.current().await(group.group().readBarrier().handle((done, noLeader) -> done));
       local.checkHasAll(groupCount);
       if (isRemoved()) {
         throw new IOException("the replica has been removed");
@@ -192,9 +194,9 @@ public final class ReplicaComparison {
       }
       for (String id : local.lengths().byId().keySet()) {
         for (long from = 1; from > 0; ) {
-          long begun = System.nanoTime();
+          long begun = NodeClock.monotonicNanos();
           from = compare(id, from);
-          LockSupport.parkNanos(System.nanoTime() - begun);
+          NodeRuntime.current().pause(NodeClock.monotonicNanos() - begun);
         }
       }
       local.checkHasAll(groupCount);

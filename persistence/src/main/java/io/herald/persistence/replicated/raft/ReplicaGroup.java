@@ -2,8 +2,10 @@ package io.herald.persistence.replicated.raft;
 
 import akka.Done;
 import io.herald.cluster.runtime.BusyTime;
-import io.herald.cluster.runtime.DaemonThread;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RaftBusyTimes;
+import io.herald.cluster.runtime.TaskThreads;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KnownLeader;
@@ -22,12 +24,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
@@ -76,13 +74,13 @@ public final class ReplicaGroup {
   private final long electionNanos;
   private final Runnable leaderHasChanged;
   private final ClientId directClient = ClientId.randomId();
-  private final ExecutorService proposer; // one thread
+  private final TaskThreads proposer;
 
   private volatile RaftServer server;
   private volatile RaftServer.Division division; // null until Raft has started a replica
   private volatile TermIndex lastEntry; // null until the Raft log has been seen to have an entry
   private RaftTransport transport;
-  private volatile long silentUntilNanos = System.nanoTime();
+  private volatile long silentUntilNanos = NodeClock.monotonicNanos();
   private volatile Optional<ReplicaStatus.Content> mostRecentLog = Optional.empty();
   private volatile Leader leader;
   private final AtomicLong readyTerm = new AtomicLong(); // the last term passed to onLeaderReady
@@ -100,17 +98,9 @@ public final class ReplicaGroup {
     this.busyTimes = new RaftBusyTimes(number, queue.replicating(), new BusyTime(), new BusyTime());
     this.answeredMillis = failureAfter.toMillis() / 2; // more than two heartbeat intervals
     this.electionNanos = 2 * failureAfter.toNanos();
-    this.leader = new Leader("", System.nanoTime() - electionNanos);
+    this.leader = new Leader("", NodeClock.monotonicNanos() - electionNanos);
     this.leaderHasChanged = leaderHasChanged;
-    this.proposer =
-        new ThreadPoolExecutor(
-            1,
-            1,
-            0,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            new DaemonThread("herald-replica-" + number),
-            new ThreadPoolExecutor.DiscardPolicy());
+    this.proposer = TaskThreads.single("herald-replica-" + number);
   }
 
   void start(RaftServer started, RaftTransport others) {
@@ -160,7 +150,8 @@ public final class ReplicaGroup {
   /** Whether there is a leader or a new one is being elected. */
   boolean hasLeader() {
     Leader known = leader;
-    return !known.disk().isEmpty() || System.nanoTime() - known.sinceNanos() < electionNanos;
+    return !known.disk().isEmpty()
+        || NodeClock.monotonicNanos() - known.sinceNanos() < electionNanos;
   }
 
   /**
@@ -179,7 +170,7 @@ public final class ReplicaGroup {
   }
 
   public void onLeaderChanged(String peer) {
-    leader = new Leader(peer, System.nanoTime());
+    leader = new Leader(peer, NodeClock.monotonicNanos());
     leaderHasChanged.run();
   }
 
@@ -270,7 +261,7 @@ public final class ReplicaGroup {
 
   /** Completes when the change is committed and applied here; fails unless this node leads. */
   public CompletableFuture<Done> replicate(ByteBuffer change) {
-    CompletableFuture<Done> outcome = queue.add(change, System.nanoTime());
+    CompletableFuture<Done> outcome = queue.add(change, NodeClock.monotonicNanos());
     proposeLater();
     return outcome;
   }
@@ -336,11 +327,11 @@ public final class ReplicaGroup {
    * elect one of themselves. Unlike a transfer, this needs nothing from Ratis or from the disk.
    */
   public void fallSilent(Duration time) {
-    silentUntilNanos = System.nanoTime() + time.toNanos();
+    silentUntilNanos = NodeClock.monotonicNanos() + time.toNanos();
   }
 
   boolean isSilent() {
-    return System.nanoTime() - silentUntilNanos < 0;
+    return NodeClock.monotonicNanos() - silentUntilNanos < 0;
   }
 
   /** Records the other members' most recent log; empty if one of them has not reported its log. */
@@ -393,7 +384,7 @@ public final class ReplicaGroup {
       if (LocalReplica.confirmed(own).getOrDefault(follower.disk(), -1L) >= committed) {
         return true;
       }
-      LockSupport.parkNanos(IN_SYNC_PAUSE_NANOS);
+      NodeRuntime.current().pause(IN_SYNC_PAUSE_NANOS);
     }
     return false;
   }
@@ -475,7 +466,7 @@ public final class ReplicaGroup {
 
   private void proposeLater() {
     if (queue.hasWaiting()) {
-      proposer.execute(this::propose);
+      proposer.executeUnlessShutDown(this::propose);
     }
   }
 
@@ -541,6 +532,6 @@ public final class ReplicaGroup {
 
   public void close() {
     queue.close();
-    proposer.shutdown();
+    proposer.shutDown();
   }
 }

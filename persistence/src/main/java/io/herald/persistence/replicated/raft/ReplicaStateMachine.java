@@ -1,8 +1,9 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.cluster.runtime.BusyTime;
-import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.Incident;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.LocalBackupPart;
@@ -53,7 +54,6 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
@@ -95,7 +95,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(2));
 
   /** How long {@code close} waits for a catch-up to stop. This suffices unless the disk stalls. */
-  private static final long CLOSE_SECONDS = 5;
+  private static final Duration CLOSE_LIMIT = Duration.ofSeconds(5);
 
   /** The minimum amount of the Raft log to retain, unless a lower limit is configured. */
   private static final long LOG_BYTES_MIN = 4 << 20;
@@ -138,11 +138,12 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   private long settledIndex = RaftLog.INVALID_LOG_INDEX; // durable at the last call of eraseDeleted
   private int trims; // not shared between threads
   private volatile long storeBytes; // the size of this group's data on disk
-  private long measureAtNanos = System.nanoTime(); // not shared between threads
+  private long measureAtNanos = NodeClock.monotonicNanos(); // not shared between threads
   private long usefulLogBytes; // not shared between threads
   private volatile IntSupplier copiedPercent = () -> 0;
   private volatile LongSupplier fetchedBytes = () -> 0;
-  private volatile long pageServedNanos = System.nanoTime() - Timeouts.CATCH_UP_IDLE.toNanos();
+  private volatile long pageServedNanos =
+      NodeClock.monotonicNanos() - Timeouts.CATCH_UP_IDLE.toNanos();
   private volatile long catchUpIndex; // guarded by the lock "marking" for writes
   private volatile CompletableFuture<TermIndex> catchingUp =
       CompletableFuture.completedFuture(null);
@@ -310,8 +311,9 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     time.busy(true);
     try {
       synchronized (order) {
-        if (expandedBytes.get() > RaftBudget.expandedBytesMax(Runtime.getRuntime().maxMemory())) {
-          applied().join(); // wait for the store, or decompressed entries could fill the heap
+        if (expandedBytes.get() > RaftBudget.expandedBytesMax(NodeRuntime.current().heapBytes())) {
+          NodeRuntime.current()
+              .await(applied()); // wait for the store, or decompressed entries could fill the heap
         }
         return apply(transaction.getLogEntry());
       }
@@ -405,7 +407,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       return;
     }
     int child = map.groups().size() - 1;
-    applying.join();
+    NodeRuntime.current().await(applying);
     store.syncAll();
     // A failed write or fsync marks a log as damaged, so check the new group's logs. The
     // store's health check would be too strict, because it also fails on a slow fsync.
@@ -441,10 +443,10 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
 
   /** Waits until a closed state machine no longer changes the store or its files. */
   void awaitIdle() {
-    catchingUp.handle((reached, failure) -> null).join();
+    NodeRuntime.current().await(catchingUp.handle((reached, failure) -> null));
     synchronized (order) {
       synchronized (marking) {
-        applied().join();
+        NodeRuntime.current().await(applied());
       }
     }
   }
@@ -492,7 +494,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     if (applied.getIndex() < 0 || applied.equals(durable) || isCopying || !isIntact()) {
       return;
     }
-    now.applying().join();
+    NodeRuntime.current().await(now.applying());
     Map<String, Long> lengths = lengths().byId();
     store.syncAll();
     identity.flush();
@@ -644,10 +646,10 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   }
 
   private long keptLogBytes(boolean isResizing) throws IOException {
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     if (isResizing || begun - measureAtNanos >= 0) {
       storeBytes = StoreCopy.diskBytes(store, ids());
-      measureAtNanos = begun + MEASUREMENT_REST_FACTOR * (System.nanoTime() - begun);
+      measureAtNanos = begun + MEASUREMENT_REST_FACTOR * (NodeClock.monotonicNanos() - begun);
     }
     if (isResizing) { // a Raft log larger than the store costs more to send than a snapshot
       usefulLogBytes = Math.max(LOG_BYTES_MIN, storeBytes);
@@ -662,7 +664,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   }
 
   private boolean isServingCatchUp() {
-    return System.nanoTime() - pageServedNanos < Timeouts.CATCH_UP_IDLE.toNanos();
+    return NodeClock.monotonicNanos() - pageServedNanos < Timeouts.CATCH_UP_IDLE.toNanos();
   }
 
   /** The uncompressed size of all entries that this state machine has applied. Does not block. */
@@ -727,11 +729,11 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
       throw new IOException("this node's own replica is incomplete and must be repaired first");
     }
     State now = state();
-    now.applying().join();
+    NodeRuntime.current().await(now.applying());
     Set<String> ids = new TreeSet<>(ids());
     ids.addAll(
         lengths().byId().keySet()); // a log that is missing locally must not be treated as deleted
-    pageServedNanos = System.nanoTime();
+    pageServedNanos = NodeClock.monotonicNanos();
     storeBytes = StoreCopy.diskBytes(store, ids);
     return new Snapshot(
         now.applied().getTerm(),
@@ -772,7 +774,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
         new LocalBackupPart.Replica() {
           @Override
           public void catchUp() {
-            group.readBarrier().thenCompose(done -> applied()).join();
+            NodeRuntime.current().await(group.readBarrier().thenCompose(done -> applied()));
           }
 
           @Override
@@ -807,7 +809,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   public Page page(List<Position> positions, long index, boolean takesFiles, long bytes)
       throws IOException {
     var unused = appliedTo(index);
-    pageServedNanos = System.nanoTime();
+    pageServedNanos = NodeClock.monotonicNanos();
     Page page = StoreCopy.read(store, positions, takesFiles, pageBytes(bytes));
     checkIsOpen(); // a node that has left the group deletes its logs
     return page;
@@ -815,7 +817,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
 
   /** Reads part of a compressed log file for a replica that is catching up. */
   ByteBuffer file(long first, Position end, long offset, long bytes) throws IOException {
-    pageServedNanos = System.nanoTime();
+    pageServedNanos = NodeClock.monotonicNanos();
     return StoreCopy.readFile(store, first, end, offset, pageBytes(bytes));
   }
 
@@ -826,12 +828,12 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   /** Charges the bytes that another replica has fetched to this node's catch-up rate limit. */
   RemoteReplica.Charged charge(long fetched) {
     return new RemoteReplica.Charged(
-        budget.served().charge(fetched, System.nanoTime()), appliedBytes());
+        budget.served().charge(fetched, NodeClock.monotonicNanos()), appliedBytes());
   }
 
   /** The highest sequence number of a log; −1 if it is damaged. */
   long highest(String id) {
-    return store.highestSequenceNr(id).exceptionally(damaged -> -1L).join();
+    return NodeRuntime.current().await(store.highestSequenceNr(id).exceptionally(damaged -> -1L));
   }
 
   /**
@@ -848,7 +850,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     if (last.getIndex() < index) {
       throw new BehindException();
     }
-    before.join();
+    NodeRuntime.current().await(before);
     return last.getIndex();
   }
 
@@ -887,7 +889,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
                 isCopying = false;
               }
             },
-            task -> new DaemonThread("herald-replica-catch-up").newThread(task).start());
+            NodeRuntime.current().pool("herald-replica-catch-up", 1));
     return catchingUp;
   }
 
@@ -901,7 +903,8 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
             leader.node(),
             (cause instanceof CompletionException ? cause.getCause() : cause).getMessage());
       }
-      LockSupport.parkNanos(CATCH_UP_BACKOFF.delay(failedCatchUps.getAndIncrement()).toNanos());
+      NodeRuntime.current()
+          .pause(CATCH_UP_BACKOFF.delay(failedCatchUps.getAndIncrement()).toNanos());
     }
   }
 
@@ -966,7 +969,7 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     }
     for (String id : obsolete) {
       checkIsOpen();
-      store.purgeHere(id).join();
+      NodeRuntime.current().await(store.purgeHere(id));
     }
   }
 
@@ -1070,13 +1073,13 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
     if (isCopying || getLastAppliedTermIndex().getIndex() < Math.min(appliedBefore, last)) {
       return;
     }
-    applied().join(); // a deletion may still be in progress
+    NodeRuntime.current().await(applied()); // a deletion may still be in progress
     reportDamage();
     // All replicas repair logs in the same order. Otherwise, two replicas could each wait for
     // the other to repair a different log; see hasLog.
     for (Map.Entry<String, Long> log : new TreeMap<>(damaged()).entrySet()) {
       synchronized (order) { // apply no Raft entries while the log is copied
-        applying.join();
+        NodeRuntime.current().await(applying);
         if (isCopying
             || isClosed
             || !isMine.test(log.getKey())
@@ -1126,10 +1129,9 @@ public final class ReplicaStateMachine extends BaseStateMachine implements Reque
   @Override
   public void close() {
     isClosed = true;
-    catchingUp
-        .handle((reached, failure) -> null)
-        .completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS)
-        .join();
+    NodeRuntime runtime = NodeRuntime.current();
+    runtime.await(
+        runtime.completeAfter(CLOSE_LIMIT, catchingUp.handle((reached, failure) -> null), null));
     RatisInternals.stopEviction(started.getRaftLog());
   }
 

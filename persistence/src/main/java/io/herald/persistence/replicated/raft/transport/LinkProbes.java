@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft.transport;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Json;
@@ -131,7 +132,7 @@ public final class LinkProbes {
 
   /** This node's latencies. A pending probe counts as a round trip of at least its current age. */
   private Latencies latencies() {
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     List<RoundTrip> roundTrips = new ArrayList<>();
     measurements.forEach(
         (node, measured) -> {
@@ -158,7 +159,8 @@ public final class LinkProbes {
     boolean isDue = isRoutine || own != Request.NOTHING || !received.isEmpty();
     for (Endpoint node : peers) {
       boolean isCut = connections.cutLinks().contains(node);
-      if ((isDue || isCut) && pendingSinceNanos.putIfAbsent(node, System.nanoTime()) == null) {
+      if ((isDue || isCut)
+          && pendingSinceNanos.putIfAbsent(node, NodeClock.monotonicNanos()) == null) {
         int bytes = isCut ? packetBytes : probeBytes(node, own, received);
         var unused =
             connections
@@ -191,7 +193,7 @@ public final class LinkProbes {
 
   private Measurement measure(Endpoint node, Probe probe) throws IOException {
     BytesValue request = encode(probe);
-    long begun = System.nanoTime();
+    long begun = NodeClock.monotonicNanos();
     var overtaken = new AtomicInteger();
     var isLost = new AtomicBoolean();
     BooleanSupplier isWorthWaiting =
@@ -235,7 +237,7 @@ public final class LinkProbes {
   }
 
   private static long millisSince(long nanos) {
-    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
+    return TimeUnit.NANOSECONDS.toMillis(NodeClock.monotonicNanos() - nanos);
   }
 
   private boolean answersSmallProbe(Endpoint node) {

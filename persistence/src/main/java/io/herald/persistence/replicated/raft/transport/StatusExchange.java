@@ -1,5 +1,6 @@
 package io.herald.persistence.replicated.raft.transport;
 
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -19,7 +20,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -132,10 +132,11 @@ public final class StatusExchange {
   /** Sends a {@link Poll}. Completes with empty if the node does not respond within 3 s. */
   public CompletableFuture<Optional<NodeStatus>> ask(
       Endpoint node, String digest, boolean announces) {
-    return connections
-        .async(() -> fetch(node, digest, announces))
-        .orTimeout(Timeouts.RAFT_CALL.toMillis(), TimeUnit.MILLISECONDS)
-        .thenApply(Optional::of)
+    CompletableFuture<Optional<NodeStatus>> answer =
+        connections.async(() -> Optional.of(fetch(node, digest, announces)));
+    return NodeRuntime.current()
+        .completeAfter(Timeouts.RAFT_CALL, answer, Optional.empty())
+        .thenApply(status -> Optional.of(status.orElseThrow()))
         .exceptionally(
             silent -> {
               received.remove(node);
@@ -178,7 +179,9 @@ public final class StatusExchange {
         .distinct()
         .filter(node -> !node.equals(self))
         .collect(Collectors.toMap(node -> node, node -> ask(node, "", false)))
-        .forEach((node, answer) -> answer.join().ifPresent(status -> answers.put(node, status)));
+        .forEach(
+            (node, answer) ->
+                NodeRuntime.current().await(answer).ifPresent(status -> answers.put(node, status)));
     return answers;
   }
 }
