@@ -26,6 +26,7 @@ import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.ratis.RatisNode;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
@@ -96,7 +97,8 @@ final class ReplicatedNodeStore implements NodeStore {
     }
     this.settings = settings;
     this.directory = directory;
-    this.replicas = new ReplicationService(replicas(settings, directory.path(), keys));
+    ReplicaSettings replication = replicas(settings, directory.path(), keys);
+    this.replicas = new ReplicationService(replication, new RatisNode(replication));
   }
 
   private static ReplicaSettings replicas(Settings settings, Path directory, ClusterKeys keys) {

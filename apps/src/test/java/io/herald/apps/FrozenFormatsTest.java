@@ -61,16 +61,16 @@ class FrozenFormatsTest {
       persistence.replicated.OperatorRequests$Response
       persistence.replicated.membership.DiskIdentity
       persistence.replicated.membership.NodeStatus
-      persistence.replicated.raft.RemoteBackupPart$Request
-      persistence.replicated.raft.RemoteReplica$Charged
-      persistence.replicated.raft.RemoteReplica$Lengths
-      persistence.replicated.raft.RemoteReplica$Piece
-      persistence.replicated.raft.RemoteReplica$Query
-      persistence.replicated.raft.RemoteReplica$Snapshot
-      persistence.replicated.raft.transport.LinkProbes$Echo
-      persistence.replicated.raft.transport.LinkProbes$Probe
-      persistence.replicated.raft.transport.StatusExchange$Poll
-      persistence.replicated.raft.transport.StatusExchange$Report
+      persistence.replicated.replica.RemoteBackupPart$Request
+      persistence.replicated.replica.RemoteReplica$Charged
+      persistence.replicated.replica.RemoteReplica$Lengths
+      persistence.replicated.replica.RemoteReplica$Piece
+      persistence.replicated.replica.RemoteReplica$Request
+      persistence.replicated.replica.RemoteReplica$Snapshot
+      persistence.replicated.peer.LinkProbes$Echo
+      persistence.replicated.peer.LinkProbes$Probe
+      persistence.replicated.peer.StatusExchange$Poll
+      persistence.replicated.peer.StatusExchange$Report
       tools.source.FilePosition
       """;
 
@@ -80,7 +80,7 @@ class FrozenFormatsTest {
       lookup.registry.RegistryPart
       persistence.journal.Backup$Step
       persistence.replicated.membership.ClusterMap
-      persistence.replicated.raft.transport.RaftConnections$Kind
+      persistence.replicated.ratis.transport.RaftConnections$Kind
       """;
 
   /** The names and numbers by which nodes find each other's actors, serializers and data. */
@@ -103,9 +103,9 @@ class FrozenFormatsTest {
       lookup.registry.RegistryParts#COUNT
       lookup.registry.ReplicatedPart$PartKey#PREFIX
       persistence.RecordSerializer#IDENTIFIER
-      persistence.replicated.raft.RemoteBackupPart#END
-      persistence.replicated.raft.RemoteBackupPart#FAILED
-      persistence.replicated.raft.transport.RaftConnections#WRONG_NODE
+      persistence.replicated.replica.RemoteBackupPart#END
+      persistence.replicated.peer.Responses#FAILED
+      persistence.replicated.ratis.transport.RaftConnections#WRONG_NODE
       """;
 
   /** How a type's list of components or constants may change. */

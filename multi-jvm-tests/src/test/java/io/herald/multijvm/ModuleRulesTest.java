@@ -204,7 +204,7 @@ class ModuleRulesTest {
                       "..tls",
                       "..statsd",
                       "..cassandra",
-                      "..replicated..",
+                      "..replicated.ratis..",
                       "..http.server",
                       "..http.access")))
           .and(
@@ -268,7 +268,7 @@ class ModuleRulesTest {
   static final ArchRule RATIS_STAYS_IN_ITS_PACKAGES =
       noClasses()
           .that()
-          .resideOutsideOfPackage("io.herald.persistence.replicated.raft..")
+          .resideOutsideOfPackage("io.herald.persistence.replicated.ratis..")
           .should()
           .dependOnClassesThat()
           .resideInAPackage("org.apache.ratis..");

@@ -15,6 +15,7 @@ import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.replicated.ratis.RatisLogFiles;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -62,7 +63,7 @@ public final class StandaloneRecovery {
     try (DataDirectory directory = DataDirectory.open(dataPath)) {
       Detachment.Outcome outcome;
       try (var replica = new OpenStore(new EmbeddedStoreSetup(directory, Detachment.NO_OTHERS))) {
-        outcome = Detachment.run(replica.store(), copies, acceptsDamage);
+        outcome = Detachment.run(replica.store(), new RatisLogFiles(), copies, acceptsDamage);
         outcome.damage().forEach(this::printDamage);
         replica.store().repairReports().forEach(this::printDamage);
       }

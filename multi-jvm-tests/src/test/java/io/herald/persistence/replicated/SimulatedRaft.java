@@ -11,8 +11,8 @@ import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
-import io.herald.persistence.replicated.raft.Proposal;
-import io.herald.persistence.replicated.raft.ProposalQueue;
+import io.herald.persistence.replicated.replica.Proposal;
+import io.herald.persistence.replicated.replica.ProposalQueue;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.replicated.status.RaftGroups;
@@ -393,11 +393,7 @@ public final class SimulatedRaft {
       List<CompletableFuture<?>> results =
           proposal == null
               ? List.of()
-              : Proposal.apply(
-                  entry.term(),
-                  proposal.getContent().asReadOnlyByteBuffer(),
-                  member.store::apply,
-                  map -> {});
+              : Proposal.apply(entry.term(), proposal.content(), member.store::apply, map -> {});
       for (int i = 0; entry.proposer() == member && i < results.size(); i++) {
         proposal.complete(i, results.get(i));
       }

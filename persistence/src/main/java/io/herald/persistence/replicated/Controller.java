@@ -10,7 +10,7 @@ import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.Survey;
-import io.herald.persistence.replicated.raft.ReplicaGroup;
+import io.herald.persistence.replicated.replica.ReplicaGroup;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

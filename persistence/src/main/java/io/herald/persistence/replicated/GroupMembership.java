@@ -15,11 +15,12 @@ import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.membership.Survey;
-import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.LocalReplica;
-import io.herald.persistence.replicated.raft.RemoteReplica;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.StoredIdentity;
+import io.herald.persistence.replicated.raft.RaftLogFiles;
+import io.herald.persistence.replicated.replica.GroupKeys;
+import io.herald.persistence.replicated.replica.LocalReplica;
+import io.herald.persistence.replicated.replica.RemoteReplica;
+import io.herald.persistence.replicated.replica.ReplicaStateMachine;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -40,6 +41,7 @@ import java.util.stream.Stream;
 record GroupMembership(
     ReplicaSettings settings,
     EmbeddedStore store,
+    RaftLogFiles raftFiles,
     StoredIdentity identity,
     List<LocalReplica> groups,
     RaftLeadership leadership,
@@ -97,7 +99,7 @@ record GroupMembership(
     }
     here.run().stream().filter(id -> local.containsKey(keys.groupOf(id))).forEach(all::add);
     for (ReplicaStateMachine machine : local.values()) {
-      machine.checkHasAll(keys.groups());
+      machine.replica().checkHasAll(keys.groups());
     }
     if (!identity.map().keys().equals(keys)) {
       throw new GroupKeys.SplitException();
@@ -214,7 +216,7 @@ record GroupMembership(
         // If a recovery has replaced the group, delete the old Raft log. Keep the log if this
         // disk was declared lost, because it may be the only copy of the newest entries.
         if (own.superseded(group.number()) && own.removalReason().isEmpty() && !group.isJoined()) {
-          Detachment.release(store, settings.directory(), identity, group.number());
+          Detachment.release(store, raftFiles, settings.directory(), identity, group.number());
         }
         if (identity.current().recovering().contains(group.number())) {
           store.syncAll(); // the recovered group has no Raft log to replay after a crash

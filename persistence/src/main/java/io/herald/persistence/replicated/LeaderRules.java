@@ -4,7 +4,7 @@ import akka.Done;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership.Listener;
 import io.herald.persistence.replicated.membership.ClusterMap;
-import io.herald.persistence.replicated.raft.ProposalQueue;
+import io.herald.persistence.replicated.replica.ProposalQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;

@@ -20,8 +20,8 @@ import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Survey;
-import io.herald.persistence.replicated.raft.LocalReplica;
-import io.herald.persistence.replicated.raft.ReplicaGroup;
+import io.herald.persistence.replicated.replica.LocalReplica;
+import io.herald.persistence.replicated.replica.ReplicaGroup;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.time.Duration;
@@ -344,7 +344,7 @@ final class RaftLeadership implements Leadership {
    * long, records and logs why it is unavailable.
    */
   private void poll() {
-    refresh(); // Ratis does not report that a follower has lost its leader
+    refresh(); // Raft does not report that a follower has lost its leader
     List<Shard> doubtful = tracked().stream().filter(shard -> !shard.isCertain).toList();
     if (doubtful.isEmpty()) {
       return;
@@ -552,7 +552,7 @@ final class RaftLeadership implements Leadership {
         lagging.add(target);
       }
     }
-    // Ratis rejects a transfer during a membership change. Balancing is not urgent enough to
+    // Raft rejects a transfer during a membership change. Balancing is not urgent enough to
     // interrupt a new member's catch-up either.
     return next.filter(
         transfer ->

@@ -9,13 +9,14 @@ import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
-import io.herald.persistence.replicated.raft.LocalReplica;
 import io.herald.persistence.replicated.raft.RaftState;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.StoredIdentity;
+import io.herald.persistence.replicated.replica.LocalReplica;
+import io.herald.persistence.replicated.replica.ReplicaStateMachine;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -122,7 +123,7 @@ final class ReplicaMonitor {
     ReplicaSummary measure(List<ReplicaStatus> others, boolean hasSickDisk) {
       long now = NodeClock.monotonicNanos();
       Optional<ReplicaStatus> own = group.status();
-      RaftState raft = own.isPresent() ? RaftState.of(group) : RaftState.NONE;
+      RaftState raft = own.isPresent() ? group.group().state() : RaftState.LOADING;
       isVoter = own.map(status -> status.hasMember(status.self())).orElse(false);
       Admission.leader(others)
           .map(status -> status.members().stream().map(RaftMember::node).anyMatch(self::equals))
@@ -136,7 +137,8 @@ final class ReplicaMonitor {
       }
 
       String leader = group.leader().map(member -> member.node().toString()).orElse("");
-      if (raft.isLed() && !leader.isEmpty() && raft.term() > electedTerm) {
+      boolean isLed = raft.leader().equals(group.leader().map(RaftMember::disk));
+      if (isLed && !leader.isEmpty() && raft.term() > electedTerm) {
         electedTerm = raft.term();
         elections++;
         LOG.info("Raft group {}: {} is the leader in term {}", group.number(), leader, raft.term());
@@ -149,7 +151,7 @@ final class ReplicaMonitor {
       updateProblem(isInSync);
       return new ReplicaSummary(
           group.number(),
-          isVoter ? raft.role() : "learner",
+          isVoter ? raft.role().name().toLowerCase(Locale.ROOT) : "learner",
           raft.term(),
           leader,
           own.map(ReplicaStatus::committed).orElse(-1L),
@@ -161,8 +163,8 @@ final class ReplicaMonitor {
 
     /** Returns whether the replica has applied or copied anything since the last call. */
     private boolean trackProgress(long nowApplied) {
-      int percent = group.machine().map(ReplicaStateMachine::copiedPercent).orElse(0);
-      long bytes = group.machine().map(ReplicaStateMachine::fetchedBytes).orElse(0L);
+      int percent = group.machine().map(machine -> machine.catchUp().copiedPercent()).orElse(0);
+      long bytes = group.machine().map(machine -> machine.catchUp().fetchedBytes()).orElse(0L);
       boolean hasProgressed = nowApplied != applied || bytes != fetchedBytes;
       if (percent / LOGGED_PERCENT_STEP > copiedPercent / LOGGED_PERCENT_STEP
           && group.machine().filter(ReplicaStateMachine::isCopying).isPresent()) {

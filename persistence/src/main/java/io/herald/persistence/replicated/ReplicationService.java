@@ -42,18 +42,20 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.Recovery;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.membership.Survey;
-import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.LocalReplica;
-import io.herald.persistence.replicated.raft.LocalServer;
-import io.herald.persistence.replicated.raft.RemoteBackupPart;
-import io.herald.persistence.replicated.raft.RemoteReplica;
-import io.herald.persistence.replicated.raft.ReplicaComparison;
-import io.herald.persistence.replicated.raft.ReplicaGroup;
-import io.herald.persistence.replicated.raft.ReplicaGroup.PendingIo;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.StoredIdentity;
-import io.herald.persistence.replicated.raft.transport.RaftConnections;
-import io.herald.persistence.replicated.raft.transport.StatusExchange;
+import io.herald.persistence.replicated.peer.LinkProbes;
+import io.herald.persistence.replicated.peer.StatusExchange;
+import io.herald.persistence.replicated.raft.PeerCalls;
+import io.herald.persistence.replicated.raft.RaftBudget;
+import io.herald.persistence.replicated.raft.RaftNode;
+import io.herald.persistence.replicated.replica.GroupKeys;
+import io.herald.persistence.replicated.replica.LocalReplica;
+import io.herald.persistence.replicated.replica.RemoteBackupPart;
+import io.herald.persistence.replicated.replica.RemoteReplica;
+import io.herald.persistence.replicated.replica.ReplicaComparison;
+import io.herald.persistence.replicated.replica.ReplicaGroup;
+import io.herald.persistence.replicated.replica.ReplicaGroup.PendingIo;
+import io.herald.persistence.replicated.replica.ReplicaStateMachine;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.replicated.status.PeerDisks;
@@ -71,6 +73,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -112,9 +115,6 @@ public final class ReplicationService
   private static final long BACKUP_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final long LISTING_RETRY_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-  /** How many times a pending Raft RPC is checked within one failure detection timeout. */
-  private static final int TICKS_PER_FAILURE = 12;
-
   /** The cluster that this node is waiting to join. */
   private record Awaited(Optional<String> id, ClusterLayout layout) {}
 
@@ -122,12 +122,13 @@ public final class ReplicationService
 
   private final ReplicaSettings settings;
   private final TaskThreads calls = TaskThreads.unbounded("herald-replica-task");
-  private final RaftConnections connections;
-  private final LocalServer server;
+  private final RaftNode raft;
+  private final RaftBudget budget;
+  private final LinkProbes probes;
   private final StatusExchange exchange;
   private final List<LocalReplica> groups = new CopyOnWriteArrayList<>();
   private final DiskMonitor disk = new DiskMonitor(groups);
-  private final ReplicaRestarter restarter = new ReplicaRestarter();
+  private final ReplicaRestarter restarter;
   private final RemoteBackupPart.Source backups = new RemoteBackupPart.Source(groups, calls);
   private final ReplicaMonitor monitor;
   private final RaftLeadership leadership;
@@ -162,18 +163,19 @@ public final class ReplicationService
   private volatile OperatorRequests requests; // null until start() is called
   private ReplicaComparison comparison;
 
-  public ReplicationService(ReplicaSettings settings) {
+  public ReplicationService(ReplicaSettings settings, RaftNode raft) {
     this.settings = settings;
-    this.connections =
-        new RaftConnections(settings.self(), settings.tls(), Duration.ofMillis(tickMillis()));
-    this.server = new LocalServer(settings, connections, new Service());
-    this.exchange = new StatusExchange(settings.self(), connections);
+    this.raft = raft;
+    this.budget = new RaftBudget(settings);
+    this.probes = new LinkProbes(raft.peers(), calls);
+    this.exchange = new StatusExchange(settings.self(), raft.peers(), calls);
+    this.restarter = new ReplicaRestarter(raft.files());
     this.monitor = new ReplicaMonitor(settings.self(), groups);
     this.contacts =
         new Contacts(settings.self(), () -> requests == null ? Map.of() : statuses.trusted());
     this.health = new HealthMonitor(settings.cooldown());
     this.standings =
-        new Standings(settings.self(), server.probes(), health::health, () -> statuses.trusted());
+        new Standings(settings.self(), probes, health::health, () -> statuses.trusted());
     this.leadership =
         new RaftLeadership(
             settings, calls, contacts, this::survey, standings, new LeadershipEvents());
@@ -190,20 +192,21 @@ public final class ReplicationService
     store = opened;
     space = DiskSpace.of(store);
     DiskIdentity checked =
-        new StartupDiskCheck(settings, store, exchange)
+        new StartupDiskCheck(settings, store, raft.files(), exchange)
             .identify(
                 isAble ->
                     startup.mayBootstrap(isAble, settings.seeds(), NodeClock.monotonicNanos()));
     identity = new StoredIdentity(settings.directory(), checked, this::onIdentityChanged);
     for (int group : checked.claims().keySet()) {
       if (checked.superseded(group)) {
-        Detachment.release(store, settings.directory(), identity, group);
+        Detachment.release(store, raft.files(), settings.directory(), identity, group);
       }
     }
     entriesAtStart = FileStatus.list(settings.directory());
     statuses = new PeerStatuses(exchange, identity, this::onStatus);
     members =
-        new GroupMembership(settings, store, identity, groups, leadership, statuses, restarter);
+        new GroupMembership(
+            settings, store, raft.files(), identity, groups, leadership, statuses, restarter);
     if (!checked.claims().isEmpty()) { // a restart
       health.coolDown(NodeClock.monotonicNanos());
     }
@@ -213,8 +216,7 @@ public final class ReplicationService
         new OperatorRequests(members, controller, contacts, exchange, this::survey, this::askSeeds);
     diskStatus = disk.status(space);
     checked.map().ifPresent(map -> map.groups().forEach(group -> groups.add(replicaOf(group))));
-    server.start(checked, groups, this::createMachine); // restarts the existing replicas
-    groups.forEach(server::attach);
+    raft.start(checked.self(), checked.changeBytesMax(), this::createMachine, new Service());
     leadership.start(statuses);
     started.complete(Done.getInstance());
     onIdentityChanged();
@@ -239,10 +241,6 @@ public final class ReplicationService
         Duration.ofMillis(DAY_MILLIS), Duration.ofMillis(DAY_MILLIS), () -> compareReplicas(true));
   }
 
-  private long tickMillis() {
-    return settings.usualSilenceMillis() / TICKS_PER_FAILURE;
-  }
-
   private List<Endpoint> others() {
     return Stream.concat(settings.seeds().stream(), members.nodes().stream())
         .distinct()
@@ -250,13 +248,27 @@ public final class ReplicationService
         .toList();
   }
 
-  private final class Service implements StatusExchange.Service {
+  private final class Service implements PeerCalls.Service {
+    @Override
+    public ByteBuffer answer(PeerCalls.Kind kind, ByteBuffer request) throws IOException {
+      return switch (kind) {
+        case STATUS -> json(status(Json.read(request, StatusExchange.Poll.class)));
+        case ADMIN -> json(requests.handle(Json.read(request, OperatorRequests.Request.class)));
+        case BACKUP -> backups.answer(request);
+        case REPLICA -> RemoteReplica.answer(groups, request);
+        case PROBE -> probes.answer(request);
+      };
+    }
+
+    private static ByteBuffer json(Object record) {
+      return ByteBuffer.wrap(Json.write(record));
+    }
+
     /**
      * Returns this node's status. Throws until the startup check of its data is complete. The node
      * would otherwise appear empty, and the other nodes could bootstrap a new cluster.
      */
-    @Override
-    public StatusExchange.Report status(StatusExchange.Poll poll) throws IOException {
+    private StatusExchange.Report status(StatusExchange.Poll poll) throws IOException {
       if (!poll.digest().isEmpty() && identity.current().cluster().isEmpty()) {
         identity.update(own -> own.contacted(List.of(poll.from())));
       }
@@ -267,16 +279,6 @@ public final class ReplicationService
       NodeStatus own = ownStatus(disk.status(space));
       return exchange.report(
           poll, poll.digest().equals(identity.digest()) ? own.withoutMap() : own);
-    }
-
-    @Override
-    public ByteBuffer backup(ByteBuffer request) {
-      return backups.answer(request);
-    }
-
-    @Override
-    public Object administer(ByteBuffer request) throws IOException {
-      return requests.handle(Json.read(request, OperatorRequests.Request.class));
     }
   }
 
@@ -333,7 +335,6 @@ public final class ReplicationService
     ClusterMap map = own.map().get();
     for (ClusterMap.Group group : map.groups().subList(groups.size(), map.groups().size())) {
       LocalReplica replica = replicaOf(group);
-      server.attach(replica);
 
       if (stopReason().isPresent()) {
         replica.withdraw();
@@ -366,15 +367,22 @@ public final class ReplicationService
         new ReplicaGroup(
             definition,
             new GroupKeys(identity, definition.number()),
+            raft.peers(),
             // Until the other nodes report their entry size limits, use one that all accept.
             Math.min(identity.current().changeBytesMax(), ReplicaSettings.CHANGE_BYTES_SAFE),
             settings.failureAfter(),
             this::leaderHasChanged);
-    return new LocalReplica(group, store, settings.directory(), entriesAtStart);
+    return new LocalReplica(group, store, raft, calls, settings.directory(), entriesAtStart);
   }
 
-  private ReplicaStateMachine createMachine(LocalReplica group) {
-    var machine = new ReplicaStateMachine(store, group.group(), server.budget(), this::onConflict);
+  private ReplicaStateMachine createMachine(UUID id) {
+    LocalReplica group =
+        groups.stream()
+            .filter(each -> each.group().definition().id().equals(id))
+            .findFirst()
+            .orElseThrow();
+    var machine =
+        new ReplicaStateMachine(store, group.group(), group.files(), budget, this::onConflict);
     group.machine(machine);
     return machine;
   }
@@ -535,7 +543,7 @@ public final class ReplicationService
 
   String obstacle() {
     return obstacle
-        + connections.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
+        + raft.peers().misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
   }
 
   /** Fsyncs the store, and checks the peers' free space and entry size limits. */
@@ -570,14 +578,14 @@ public final class ReplicationService
     groups.forEach(group -> group.group().queue().limitEntryBytes(bytesMax));
   }
 
-  /** Polls Ratis for what it does not report. May block while the disk is stalled. */
+  /** Polls Raft for what it does not report. May block while the disk is stalled. */
   private void watchGroups() {
     for (LocalReplica each : groups) {
       try {
         Optional<ReplicaStateMachine> machine = each.machine();
         if (machine.isPresent() && each.group().refreshLeader()) {
           each.group().cacheLastEntry();
-          machine.get().resume();
+          machine.get().catchUp().resume();
         }
       } catch (IOException | RuntimeException e) {
         LOG.debug("Cannot check Raft group {}", each.number(), e);
@@ -597,7 +605,7 @@ public final class ReplicationService
     void run() {
       long now = NodeClock.monotonicNanos();
       groups.forEach(each -> each.group().queue().expire(now));
-      groups.forEach(this::timeRatis);
+      groups.forEach(this::timeRaft);
       Set<Endpoint> neighbors = groups.isEmpty() ? Set.of() : members.neighbors();
       List<DiskWait> others = diskWaits(statuses.trusted(), neighbors);
       boolean areFresh =
@@ -622,8 +630,8 @@ public final class ReplicationService
           .toList();
     }
 
-    /** Keeps the operations that Ratis is waiting for registered with the {@link DiskTimer}. */
-    private void timeRatis(LocalReplica replica) {
+    /** Keeps the operations that Raft is waiting for registered with the {@link DiskTimer}. */
+    private void timeRaft(LocalReplica replica) {
       Map<PendingIo, DiskTimer.Operation> ended = pending.getOrDefault(replica, new HashMap<>());
       Map<PendingIo, DiskTimer.Operation> running = new HashMap<>();
       for (PendingIo io : replica.group().pendingIo()) {
@@ -725,7 +733,7 @@ public final class ReplicationService
       // learns of this cluster before it can bootstrap a new one.
       statuses.request(
           settings.seeds().stream().filter(seed -> !responding.containsKey(seed)).toList());
-      contacts.update(connections.takeBroken());
+      contacts.update(raft.peers().takeBroken());
       checkLinks(survey());
     }
 
@@ -814,7 +822,7 @@ public final class ReplicationService
     leadership.onRaftEvent();
     backups.endAll();
     try {
-      server.close();
+      raft.stop();
     } catch (IOException e) {
       LOG.debug("Cannot close the Raft server", e);
     }
@@ -1114,12 +1122,10 @@ public final class ReplicationService
     watching.shutDownNow();
     sampling.shutDown();
     groups.forEach(group -> group.group().close());
-    try (connections) {
-      if (server.hasStarted()) {
-        makeDurable();
-        server.close();
-        groups.forEach(group -> group.group().onLeaderChanged(""));
-      }
+    try (raft) {
+      makeDurable();
+      raft.stop();
+      groups.forEach(group -> group.group().onLeaderChanged(""));
     } finally {
       calls.shutDown();
     }

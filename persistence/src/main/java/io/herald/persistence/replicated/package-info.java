@@ -10,8 +10,9 @@
  * </pre>
  *
  * <p>This package is the facade, and manages leadership transfers and membership changes. It builds
- * on {@code disk}, {@code raft}, {@code membership} and {@code settings}, each of which may use
- * only the packages after it in this list.
+ * on {@code disk}, {@code replica}, {@code peer}, {@code raft}, {@code membership} and {@code
+ * settings}, each of which may use only the packages after it in this list. {@code ratis}
+ * implements {@code raft}.
  *
  * <p>Corruption is never truncated or skipped here. Reads fail and are retried until the log has
  * been copied from another replica. If a Raft entry cannot be decoded, every node skips it and its

@@ -6,7 +6,6 @@ import io.herald.persistence.SealedSegments;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.replicated.disk.DiskMonitor;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
 import io.herald.testkit.Await;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,7 +48,7 @@ class CompressedReplicasTest extends ThreeMachines {
     Await.until(() -> "the catch-up has ended", LIMIT, () -> !isCatchingUp(2));
 
     var replicas = ((DiskMonitor) machines[2].replicas().peerDisks()).machines();
-    assertThat(replicas.stream().mapToLong(ReplicaStateMachine::fetchedBytes).sum())
+    assertThat(replicas.stream().mapToLong(each -> each.catchUp().fetchedBytes()).sum())
         .isLessThan(3_000_000);
     assertThat(StoreCopy.diskBytes(machines[2].store(), List.of(ID))).isLessThan(100_000);
     assertThat(machines[2].read(ID)).isEqualTo(events);

@@ -3,7 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.herald.persistence.replicated.raft.transport.RaftTransport;
+import io.herald.persistence.replicated.ratis.transport.RaftTransport;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
 import java.io.IOException;

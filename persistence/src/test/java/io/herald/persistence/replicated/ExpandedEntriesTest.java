@@ -6,11 +6,12 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.Proposal;
-import io.herald.persistence.replicated.raft.ReplicaGroup;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.StoredIdentity;
+import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.replica.GroupKeys;
+import io.herald.persistence.replicated.replica.Proposal;
+import io.herald.persistence.replicated.replica.ReplicaGroup;
+import io.herald.persistence.replicated.replica.ReplicaStateMachine;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import io.herald.testkit.Await;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -18,9 +19,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
-import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -50,7 +48,7 @@ class ExpandedEntriesTest {
         applier.start();
         Await.until(
             "it waits", () -> applier.getState() == Thread.State.WAITING || !applier.isAlive());
-        assertThat(machine.getLastAppliedTermIndex().getIndex()).isLessThanOrEqualTo(allowed);
+        assertThat(machine.position().index()).isLessThanOrEqualTo(allowed);
       } finally {
         copied.complete(null);
       }
@@ -71,22 +69,14 @@ class ExpandedEntriesTest {
     var keys = new GroupKeys(identity, number);
     var group =
         new ReplicaGroup(
-            identity.map().group(number), keys, 1 << 20, Duration.ofSeconds(3), () -> {});
-    return new ReplicaStateMachine(node.store(), group, null, failure -> {});
+            identity.map().group(number), keys, null, 1 << 20, Duration.ofSeconds(3), () -> {});
+    return new ReplicaStateMachine(node.store(), group, directory, null, failure -> {});
   }
 
   private static void apply(ReplicaStateMachine machine, long index) {
     ByteBuffer write = StoreChanges.write(ID, index, new byte[EVENT_BYTES]);
     var change = new Proposal.Change(index, write, 0, new CompletableFuture<>());
-    var content =
-        StateMachineLogEntryProto.newBuilder()
-            .setLogData(new Proposal(1, List.of(change)).getContent());
-    LogEntryProto entry =
-        LogEntryProto.newBuilder()
-            .setTerm(1)
-            .setIndex(index)
-            .setStateMachineLogEntry(content)
-            .build();
-    var unused = machine.applyTransaction(machine.startTransaction(entry, RaftPeerRole.FOLLOWER));
+    var unused =
+        machine.apply(new LogPosition(1, index), new Proposal(1, List.of(change)).content());
   }
 }

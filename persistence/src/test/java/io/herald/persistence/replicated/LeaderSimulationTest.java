@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.Leadership;
-import io.herald.persistence.replicated.raft.Proposal;
-import io.herald.persistence.replicated.raft.ProposalQueue;
+import io.herald.persistence.replicated.replica.Proposal;
+import io.herald.persistence.replicated.replica.ProposalQueue;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -237,8 +237,7 @@ class LeaderSimulationTest {
         return List.of();
       }
       long term = world.omitted == Rule.EPOCH_CHECK ? entry.proposal().term() : entry.term();
-      return Proposal.apply(
-          term, entry.proposal().getContent().asReadOnlyByteBuffer(), this::store, map -> {});
+      return Proposal.apply(term, entry.proposal().content(), this::store, map -> {});
     }
 
     private CompletableFuture<?> store(ByteBuffer change) {
@@ -293,7 +292,7 @@ class LeaderSimulationTest {
     void apply(Entry entry) {
       List<CompletableFuture<?>> results = replica.apply(entry);
       if (entry.proposal() != null) {
-        Proposal own = queue.proposalOf(entry.proposal().getContent().asReadOnlyByteBuffer());
+        Proposal own = queue.proposalOf(entry.proposal().content());
         for (int i = 0; own != null && i < results.size(); i++) {
           own.complete(i, results.get(i));
         }

@@ -25,6 +25,7 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.FaultyStorage;
 import io.herald.persistence.replicated.disk.Detachment;
+import io.herald.persistence.replicated.ratis.RatisNode;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -46,6 +47,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
 
   private final FaultyStorage disk = new FaultyStorage();
   private final DataDirectory data;
+  private final RatisNode raft;
   private final ReplicationService replicas; // null: there are no others
   private final ActorSystem<Void> system;
   private final EventWriter writer;
@@ -140,22 +142,21 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       throws IOException {
     this(
         directory,
-        new ReplicationService(
-            new ReplicaSettings(
-                "test",
-                self,
-                "",
-                self,
-                members,
-                directory.resolve("raft"),
-                failureAfter,
-                replaceAfter,
-                cooldown,
-                rejoins,
-                changeBytesMax,
-                logBytes,
-                100 << 20,
-                Optional.empty())));
+        new ReplicaSettings(
+            "test",
+            self,
+            "",
+            self,
+            members,
+            directory.resolve("raft"),
+            failureAfter,
+            replaceAfter,
+            cooldown,
+            rejoins,
+            changeBytesMax,
+            logBytes,
+            100 << 20,
+            Optional.empty()));
     EmbeddedStore opened = store();
     beforeStart.accept(disk);
     try {
@@ -206,9 +207,10 @@ final class Machine implements AutoCloseable, Leadership.Listener {
     return new Machine(directory, null);
   }
 
-  private Machine(Path directory, ReplicationService replicas) throws IOException {
+  private Machine(Path directory, ReplicaSettings settings) throws IOException {
     this.data = DataDirectory.open(directory);
-    this.replicas = replicas;
+    this.raft = settings == null ? null : new RatisNode(settings);
+    this.replicas = settings == null ? null : new ReplicationService(settings, raft);
     system =
         ActorSystem.create(
             Behaviors.<Void>empty(),
@@ -233,6 +235,10 @@ herald.embedded-store.durability = process
 
   FaultyStorage disk() {
     return disk;
+  }
+
+  RatisNode raft() {
+    return raft;
   }
 
   ReplicationService replicas() {

@@ -8,7 +8,7 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
-import io.herald.persistence.replicated.raft.Proposal;
+import io.herald.persistence.replicated.replica.Proposal;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,7 +57,7 @@ class ProposalTest {
         changes.stream()
             .map(each -> new Proposal.Change(1, each, 0, new CompletableFuture<>()))
             .toList();
-    return new Proposal(TERM, all).getContent().asReadOnlyByteBuffer();
+    return new Proposal(TERM, all).content();
   }
 
   private List<ByteBuffer> applied(ByteBuffer entry) {
@@ -70,7 +70,7 @@ class ProposalTest {
 
   private boolean applies(long term, ByteBuffer bytes) {
     var change = new Proposal.Change(1, bytes, 0, new CompletableFuture<>());
-    ByteBuffer entry = new Proposal(term, List.of(change)).getContent().asReadOnlyByteBuffer();
+    ByteBuffer entry = new Proposal(term, List.of(change)).content();
     List<CompletableFuture<?>> results =
         Proposal.apply(
             TERM, entry, any -> CompletableFuture.completedFuture(Done.getInstance()), maps::add);

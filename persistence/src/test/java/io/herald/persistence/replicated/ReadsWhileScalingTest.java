@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.Restore;
-import io.herald.persistence.replicated.raft.RemoteReplica;
+import io.herald.persistence.replicated.replica.RemoteReplica;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.BufferedInputStream;

@@ -2,7 +2,7 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.herald.persistence.replicated.raft.AppliedState;
+import io.herald.persistence.replicated.replica.AppliedState;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.nio.file.Path;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.IOException;

@@ -8,9 +8,10 @@ import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.KeySpace;
-import io.herald.persistence.replicated.raft.AppliedState;
-import io.herald.persistence.replicated.raft.RemoteReplica.BehindException;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
+import io.herald.persistence.replicated.ratis.RatisLogFiles;
+import io.herald.persistence.replicated.replica.AppliedState;
+import io.herald.persistence.replicated.replica.RemoteReplica.BehindException;
+import io.herald.persistence.replicated.replica.ReplicaQueries;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.nio.file.Files;
@@ -118,8 +119,11 @@ class ReplicaRecoveryTest extends ThreeMachines {
   @Test
   void aReplicaServesNoPageBeforeItHasAppliedWhatItsSnapshotPromised() throws Exception {
     storeOn(0, ID, 1, "one");
-    ReplicaStateMachine source =
-        ((DiskMonitor) machines[0].replicas().peerDisks()).machines().get(machines[0].shardOf(ID));
+    ReplicaQueries source =
+        ((DiskMonitor) machines[0].replicas().peerDisks())
+            .machines()
+            .get(machines[0].shardOf(ID))
+            .queries();
     long index = source.snapshot().index();
     List<Position> all = List.of(Position.empty(ID));
     assertThat(source.page(all, index, true, StoreCopy.PAGE_BYTES).changes()).hasSize(1);
@@ -136,10 +140,11 @@ class ReplicaRecoveryTest extends ThreeMachines {
     stop(0);
     Path data = directory.resolve("node0");
     try (Machine alone = Machine.alone(data)) {
-      assertThatThrownBy(() -> Detachment.run(alone.store(), data.resolve("raft"), false))
+      assertThatThrownBy(
+              () -> Detachment.run(alone.store(), new RatisLogFiles(), data.resolve("raft"), false))
           .hasMessageContaining("--accept-damage");
       assertThat(data.resolve("raft")).isDirectory();
-      Detachment.run(alone.store(), data.resolve("raft"), true);
+      Detachment.run(alone.store(), new RatisLogFiles(), data.resolve("raft"), true);
       Detachment.complete(alone.store(), data.resolve("raft"), true);
       assertThat(data.resolve("raft")).doesNotExist();
       assertThat(alone.read(ID)).containsExactly("one");

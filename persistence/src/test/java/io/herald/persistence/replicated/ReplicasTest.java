@@ -13,9 +13,10 @@ import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.replicated.disk.Detachment;
-import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.KeySpace;
+import io.herald.persistence.replicated.ratis.RatisDivisions;
+import io.herald.persistence.replicated.ratis.RatisLogFiles;
 import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
@@ -76,10 +77,11 @@ class ReplicasTest extends ThreeMachines {
     String intact = Files.readString(open, ISO_8859_1);
     try (Machine alone = Machine.alone(raft.getParent())) {
       Files.writeString(open, intact.replace("one", "bad"), ISO_8859_1);
-      assertThatThrownBy(() -> Detachment.run(alone.store(), raft, false))
+      assertThatThrownBy(() -> Detachment.run(alone.store(), new RatisLogFiles(), raft, false))
           .hasMessageContainingAll("cannot be read", "--accept-damage");
       Files.writeString(open, intact, ISO_8859_1);
-      assertThat(Detachment.run(alone.store(), raft, false).changes()).isGreaterThanOrEqualTo(2);
+      assertThat(Detachment.run(alone.store(), new RatisLogFiles(), raft, false).changes())
+          .isGreaterThanOrEqualTo(2);
       Detachment.complete(alone.store(), raft, false);
       assertThat(alone.read(ID)).containsExactly("one", "two");
       assertThat(raft).doesNotExist();
@@ -499,8 +501,7 @@ class ReplicasTest extends ThreeMachines {
   void evictionStopsBeforeTheRaftLogIsLockedForClosing() throws Exception {
     stopAll();
     start(0); // alone, so nothing else wants the lock
-    RaftServer.Division group =
-        ((DiskMonitor) machines[0].replicas().peerDisks()).machines().get(0).division();
+    RaftServer.Division group = RatisDivisions.any(machines[0].raft());
     Thread eviction =
         Thread.getAllStackTraces().keySet().stream()
             .filter(thread -> thread.getName().startsWith(group.getMemberId() + "-cacheEviction"))

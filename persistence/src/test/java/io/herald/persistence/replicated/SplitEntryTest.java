@@ -7,20 +7,18 @@ import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.Proposal;
-import io.herald.persistence.replicated.raft.ReplicaGroup;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
-import io.herald.persistence.replicated.raft.StoredIdentity;
+import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.replica.GroupKeys;
+import io.herald.persistence.replicated.replica.Proposal;
+import io.herald.persistence.replicated.replica.ReplicaGroup;
+import io.herald.persistence.replicated.replica.ReplicaStateMachine;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
-import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -55,6 +53,7 @@ class SplitEntryTest {
         new ReplicaGroup(
             split.group(PARENT),
             new GroupKeys(identity, PARENT),
+            null,
             1 << 20,
             Duration.ofSeconds(3),
             () -> {});
@@ -65,18 +64,13 @@ class SplitEntryTest {
           .failsWithin(Duration.ofMinutes(1));
       node.disk().fullAfter(Long.MAX_VALUE);
       assertThat(node.store().health().isHealthy()).isFalse();
-      apply(new ReplicaStateMachine(node.store(), group, null, failure -> {}), split);
+      apply(new ReplicaStateMachine(node.store(), group, directory, null, failure -> {}), split);
     }
     assertThat(DiskIdentity.read(directory).founds(CHILD)).isEqualTo(founds);
   }
 
   private static void apply(ReplicaStateMachine machine, ClusterMap map) {
     var change = new Proposal.Change(1, Proposal.mapChange(map), 0, new CompletableFuture<>());
-    var content =
-        StateMachineLogEntryProto.newBuilder()
-            .setLogData(new Proposal(1, List.of(change)).getContent());
-    LogEntryProto entry =
-        LogEntryProto.newBuilder().setTerm(1).setIndex(1).setStateMachineLogEntry(content).build();
-    machine.applyTransaction(machine.startTransaction(entry, RaftPeerRole.FOLLOWER)).join();
+    machine.apply(new LogPosition(1, 1), new Proposal(1, List.of(change)).content()).join();
   }
 }

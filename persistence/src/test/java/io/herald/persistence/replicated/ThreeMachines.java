@@ -7,7 +7,8 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.KeySpace;
-import io.herald.persistence.replicated.raft.AppliedState;
+import io.herald.persistence.replicated.ratis.RatisLogFiles;
+import io.herald.persistence.replicated.replica.AppliedState;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.LiveFiles;
@@ -259,7 +260,9 @@ abstract class ThreeMachines {
   void assertAlone(int machine, String... expected) throws IOException {
     Path data = directory.resolve("node" + machine);
     try (Machine alone = Machine.alone(data)) {
-      assertThat(Detachment.run(alone.store(), data.resolve("raft"), false).absentGroups())
+      assertThat(
+              Detachment.run(alone.store(), new RatisLogFiles(), data.resolve("raft"), false)
+                  .absentGroups())
           .isEmpty();
       Detachment.complete(alone.store(), data.resolve("raft"), false);
       assertThat(data.resolve("raft")).doesNotExist();

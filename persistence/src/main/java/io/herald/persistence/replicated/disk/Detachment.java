@@ -12,12 +12,14 @@ import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.AppliedState;
-import io.herald.persistence.replicated.raft.GroupKeys;
-import io.herald.persistence.replicated.raft.Proposal;
+import io.herald.persistence.replicated.raft.DamagedException;
+import io.herald.persistence.replicated.raft.GroupDirectory;
+import io.herald.persistence.replicated.raft.RaftLogFiles;
 import io.herald.persistence.replicated.raft.StoredEntry;
-import io.herald.persistence.replicated.raft.StoredIdentity;
-import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.replica.AppliedState;
+import io.herald.persistence.replicated.replica.GroupKeys;
+import io.herald.persistence.replicated.replica.Proposal;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import io.herald.persistence.topic.TopicState;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
@@ -63,6 +65,7 @@ public final class Detachment {
       };
 
   private final EmbeddedStore store;
+  private final RaftLogFiles raftFiles;
   private final Path directory;
   private final StoredIdentity identity;
   private final boolean acceptsDamage;
@@ -79,9 +82,14 @@ public final class Detachment {
   public record Outcome(long changes, List<Integer> absentGroups, List<String> damage) {}
 
   private Detachment(
-      EmbeddedStore store, Path directory, StoredIdentity identity, boolean acceptsDamage) {
+      EmbeddedStore store,
+      RaftLogFiles raftFiles,
+      Path directory,
+      StoredIdentity identity,
+      boolean acceptsDamage) {
     this.identity = identity;
     this.store = store;
+    this.raftFiles = raftFiles;
     this.directory = directory;
     this.acceptsDamage = acceptsDamage;
   }
@@ -94,7 +102,8 @@ public final class Detachment {
    * @param acceptsDamage whether to use incomplete replicas and the readable parts of damaged logs
    * @throws IllegalStateException with a message for the operator, if a replica is incomplete
    */
-  public static Outcome run(EmbeddedStore store, Path directory, boolean acceptsDamage)
+  public static Outcome run(
+      EmbeddedStore store, RaftLogFiles raftFiles, Path directory, boolean acceptsDamage)
       throws IOException {
     if (acceptsDamage && FileStatus.exists(kept(directory))) {
       throw new IllegalStateException(
@@ -112,7 +121,7 @@ public final class Detachment {
       return new Outcome(0, List.of(), List.of(reason));
     }
     var identity = new StoredIdentity(directory, own, () -> {});
-    return new Detachment(store, directory, identity, acceptsDamage).run();
+    return new Detachment(store, raftFiles, directory, identity, acceptsDamage).run();
   }
 
   /**
@@ -129,7 +138,7 @@ public final class Detachment {
     if (keepsLogs) {
       Files.move(directory, kept(directory));
     } else {
-      RaftFiles.deleteAll(directory);
+      GroupDirectory.deleteAll(directory);
     }
     PrivateDirectory.sync(store.dataDirectory().path());
   }
@@ -145,15 +154,20 @@ public final class Detachment {
    * the whole log is applied first, because any entry may have been acknowledged. Can be retried.
    */
   public static void release(
-      EmbeddedStore store, Path directory, StoredIdentity identity, int group) throws IOException {
+      EmbeddedStore store,
+      RaftLogFiles raftFiles,
+      Path directory,
+      StoredIdentity identity,
+      int group)
+      throws IOException {
     identity.flush();
-    var detachment = new Detachment(store, directory, identity, true);
+    var detachment = new Detachment(store, raftFiles, directory, identity, true);
     if (identity.current().feedsRecovery(group)) {
       detachment.checkSpace(group);
       detachment.replay(group);
       sync(store);
     }
-    RaftFiles.deleteAll(detachment.files(group));
+    GroupDirectory.deleteAll(detachment.files(group));
     PrivateDirectory.sync(directory);
     identity.update(own -> own.releasing(group));
   }
@@ -174,8 +188,8 @@ public final class Detachment {
     for (int group : groups) { // check all Raft logs before changing anything
       read(files(group), applied(files(group)), entry -> {});
       try {
-        RaftFiles.checkTail(files(group));
-      } catch (RaftFiles.DamagedException damaged) {
+        raftFiles.checkTail(files(group));
+      } catch (DamagedException damaged) {
         accept(damaged);
       }
     }
@@ -225,7 +239,9 @@ public final class Detachment {
 
   private Path files(int group) throws IOException {
     Path live = identity.current().directories(directory).get(group);
-    return FileStatus.exists(RaftFiles.quarantine(live)) ? RaftFiles.quarantine(live) : live;
+    return FileStatus.exists(GroupDirectory.quarantine(live))
+        ? GroupDirectory.quarantine(live)
+        : live;
   }
 
   /**
@@ -279,7 +295,7 @@ public final class Detachment {
 
   /** Whether this replica is a member in the group's last configuration. */
   private boolean isMember(RaftMember self, Path group) throws IOException {
-    List<StoredEntry> all = new ArrayList<>(StoredEntry.configuration(group).stream().toList());
+    List<StoredEntry> all = new ArrayList<>(raftFiles.configuration(group).stream().toList());
     read(
         group,
         applied(group),
@@ -319,8 +335,8 @@ public final class Detachment {
   private void read(Path group, AppliedState applied, Consumer<StoredEntry> entries)
       throws IOException {
     try {
-      StoredEntry.readAll(group, applied, -1, entries);
-    } catch (RaftFiles.DamagedException damaged) {
+      applied.readLog(raftFiles, group, -1, entries);
+    } catch (DamagedException damaged) {
       accept(damaged);
     }
   }
@@ -328,13 +344,13 @@ public final class Detachment {
   private AppliedState applied(Path group) throws IOException {
     try {
       return AppliedState.read(group);
-    } catch (RaftFiles.DamagedException damaged) {
+    } catch (DamagedException damaged) {
       accept(damaged);
       return AppliedState.initial();
     }
   }
 
-  private void accept(RaftFiles.DamagedException damaged) {
+  private void accept(DamagedException damaged) {
     checkIsAccepted(acceptsDamage, damaged.getMessage());
     damage.add(damaged.getMessage());
   }

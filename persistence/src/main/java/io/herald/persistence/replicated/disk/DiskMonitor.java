@@ -13,8 +13,8 @@ import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
-import io.herald.persistence.replicated.raft.LocalReplica;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
+import io.herald.persistence.replicated.replica.LocalReplica;
+import io.herald.persistence.replicated.replica.ReplicaStateMachine;
 import io.herald.persistence.replicated.status.PeerDisks;
 import java.io.IOException;
 import java.time.Duration;
@@ -132,7 +132,7 @@ public final class DiskMonitor implements PeerDisks {
     return repairError.or(() -> syncError);
   }
 
-  /** Describes the root cause of an error, because Ratis wraps disk errors. */
+  /** Describes the root cause of an error, because Raft wraps disk errors. */
   static String describe(Throwable error) {
     return error.getCause() == null ? FileErrors.describe(error) : describe(error.getCause());
   }
@@ -332,9 +332,9 @@ public final class DiskMonitor implements PeerDisks {
     Optional<String> error = Optional.empty();
     for (ReplicaStateMachine machine : machines()) {
       try {
-        machine.makeDurable();
-        machine.purgeLog();
-        machine.eraseDeleted();
+        machine.checkpoints().makeDurable();
+        machine.purger().purgeIfLong();
+        machine.purger().eraseDeleted();
       } catch (IOException | RuntimeException e) {
         if (machines().contains(machine)) { // otherwise its replica has just been deleted
           error = e instanceof IOException ? Optional.of(describe(e)) : error;
@@ -364,7 +364,7 @@ public final class DiskMonitor implements PeerDisks {
       return;
     }
     if (NodeClock.monotonicNanos() - intactNanos > REPORT_NANOS) {
-      machines().forEach(ReplicaStateMachine::reportDamage);
+      machines().forEach(machine -> machine.replica().reportDamage());
     }
     Optional<String> error = Optional.empty();
     for (LocalReplica group : groups) {
@@ -372,7 +372,7 @@ public final class DiskMonitor implements PeerDisks {
         boolean isKnown =
             !group.members().isEmpty(); // an unknown member could have a better replica
         if (isKnown && group.machine().isPresent()) {
-          group.machine().get().repair(group.others());
+          group.machine().get().repair().run(group.others());
         }
       } catch (IOException e) {
         error = Optional.of(describe(e));

@@ -4,8 +4,9 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.raft.LocalReplica;
-import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.raft.DamagedException;
+import io.herald.persistence.replicated.raft.RaftLogFiles;
+import io.herald.persistence.replicated.replica.LocalReplica;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Restarts a replica from its files after a write to them has failed, or after Ratis has closed it.
+ * Restarts a replica from its files after a write to them has failed, or after Raft has closed it.
  * The replica first discards everything after its last successful fsync, because a retried fsync
  * may succeed without writing anything. Its files are then checked as at startup. One thread calls
  * {@link #maintain}; {@link #failure} is thread-safe.
@@ -28,6 +29,7 @@ public final class ReplicaRestarter {
   /** The backoff starts over once a replica has run for this long. */
   private static final Duration STABLE_AFTER = Duration.ofMinutes(1);
 
+  private final RaftLogFiles raftFiles;
   private final Map<LocalReplica, Restarts> restarts = new ConcurrentHashMap<>();
   private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1));
 
@@ -36,6 +38,10 @@ public final class ReplicaRestarter {
     long syncedIndex;
     int attempts;
     long nextNanos = NodeClock.monotonicNanos();
+  }
+
+  public ReplicaRestarter(RaftLogFiles raftFiles) {
+    this.raftFiles = raftFiles;
   }
 
   /** The disk error that keeps a replica stopped; empty if there is none. */
@@ -78,9 +84,9 @@ public final class ReplicaRestarter {
     // If all reads fail, this fails first, so that the replica is not taken for damaged.
     var unusedIdentity = DiskIdentity.read(files.getParent());
     try {
-      RaftFiles.prepareRestart(files, state.syncedIndex);
-      var unused = StartupDiskCheck.checkFiles(files, entry -> {});
-    } catch (RaftFiles.DamagedException damaged) {
+      raftFiles.prepareRestart(files, state.syncedIndex);
+      var unused = StartupDiskCheck.checkFiles(raftFiles, files, entry -> {});
+    } catch (DamagedException damaged) {
       StartupDiskCheck.quarantine(replica.number(), files, damaged.getMessage());
       replica.onQuarantined();
       return;

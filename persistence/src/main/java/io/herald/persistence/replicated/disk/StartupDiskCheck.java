@@ -14,12 +14,14 @@ import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.RaftMember;
-import io.herald.persistence.replicated.raft.AppliedState;
-import io.herald.persistence.replicated.raft.Proposal;
-import io.herald.persistence.replicated.raft.ReplicaStateMachine;
+import io.herald.persistence.replicated.peer.StatusExchange;
+import io.herald.persistence.replicated.raft.DamagedException;
+import io.herald.persistence.replicated.raft.GroupDirectory;
+import io.herald.persistence.replicated.raft.RaftLogFiles;
 import io.herald.persistence.replicated.raft.StoredEntry;
-import io.herald.persistence.replicated.raft.transport.StatusExchange;
-import io.herald.persistence.replicated.raft.workarounds.RaftFiles;
+import io.herald.persistence.replicated.replica.AppliedState;
+import io.herald.persistence.replicated.replica.Proposal;
+import io.herald.persistence.replicated.replica.RunningReplica;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -50,7 +52,10 @@ import org.slf4j.LoggerFactory;
  * Admission.Step.RESIGN}). The node's other replicas are not affected.
  */
 public record StartupDiskCheck(
-    ReplicaSettings settings, EmbeddedStore store, StatusExchange statuses) {
+    ReplicaSettings settings,
+    EmbeddedStore store,
+    RaftLogFiles raftFiles,
+    StatusExchange statuses) {
   private static final Logger LOG = LoggerFactory.getLogger(StartupDiskCheck.class);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
@@ -130,13 +135,13 @@ public record StartupDiskCheck(
   private DiskIdentity renewed(DiskIdentity removed) throws IOException {
     LOG.info(
         "This node has been removed from the cluster; deleting its data and joining as a new node");
-    for (String id : ReplicaStateMachine.allIds(store, any -> true)) {
+    for (String id : RunningReplica.allIds(store, any -> true)) {
       NodeRuntime.current().await(store.purgeHere(id));
     }
     store.syncAll();
     for (Path group : files(removed)) {
-      RaftFiles.deleteAll(group);
-      RaftFiles.deleteAll(RaftFiles.quarantine(group));
+      GroupDirectory.deleteAll(group);
+      GroupDirectory.deleteAll(GroupDirectory.quarantine(group));
     }
     return removed.alone(ThreadLocalRandom.current());
   }
@@ -258,11 +263,11 @@ public record StartupDiskCheck(
     List<Integer> acknowledgedMore = new ArrayList<>();
     for (int number = 0; number < groups.size(); number++) {
       try {
-        if (!FileStatus.exists(RaftFiles.quarantine(groups.get(number)))
+        if (!FileStatus.exists(GroupDirectory.quarantine(groups.get(number)))
             && hasLostEntries(own, number, others)) {
           acknowledgedMore.add(number);
         }
-      } catch (RaftFiles.DamagedException damaged) {
+      } catch (DamagedException damaged) {
         losses.put(number, damaged.getMessage());
       }
     }
@@ -286,8 +291,8 @@ public record StartupDiskCheck(
    * Returns the index of the last Raft entry, or −1 if there is none.
    */
   private long check(Path group, Predicate<String> isMine) throws IOException {
-    if (RaftFiles.hasNeverStarted(group)) {
-      RaftFiles.deleteAll(group);
+    if (raftFiles.hasNeverStarted(group)) {
+      GroupDirectory.deleteAll(group);
     }
     Map<String, Long> lengths = new HashMap<>(AppliedState.read(group).lengths());
     lengths.keySet().removeIf(isMine.negate()); // the group may have split since
@@ -296,6 +301,7 @@ public record StartupDiskCheck(
     // may have been deleted already.
     long last =
         checkFiles(
+            raftFiles,
             group,
             entry ->
                 entry
@@ -311,25 +317,26 @@ public record StartupDiskCheck(
    *
    * @param unapplied receives the entries that may not be in the store yet
    * @return the index of the last Raft entry, or −1 if there is none
-   * @throws RaftFiles.DamagedException if data is missing that is known to have been fsynced
+   * @throws DamagedException if data is missing that is known to have been fsynced
    */
-  static long checkFiles(Path group, Consumer<StoredEntry> unapplied) throws IOException {
-    RaftFiles.restoreVote(group);
-    var unused = StoredEntry.configuration(group); // Ratis would ignore an unreadable one
+  static long checkFiles(RaftLogFiles raftFiles, Path group, Consumer<StoredEntry> unapplied)
+      throws IOException {
+    raftFiles.restoreVote(group);
+    var unused = raftFiles.configuration(group); // Ratis would ignore an unreadable one
     AppliedState applied = AppliedState.read(group);
-    long last = StoredEntry.readAll(group, applied, applied.index(), unapplied);
+    long last = applied.readLog(raftFiles, group, applied.index(), unapplied);
     try {
-      RaftFiles.checkTail(group);
-    } catch (RaftFiles.DamagedException tornOrCorrupt) {
+      raftFiles.checkTail(group);
+    } catch (DamagedException tornOrCorrupt) {
       LOG.warn(
           "The Raft log in {} is unreadable after entry {}, because of a power failure or"
               + " corruption. Until it has heard from a leader, this replica votes only if all"
               + " members respond",
           group,
           last);
-      RaftFiles.suspectTail(group);
+      raftFiles.suspectTail(group);
     }
-    RaftFiles.discardTail(group);
+    raftFiles.discardTail(group);
     return last;
   }
 
@@ -342,9 +349,9 @@ public record StartupDiskCheck(
         number,
         reason);
     if (FileStatus.exists(group)) {
-      Files.move(group, RaftFiles.quarantine(group), StandardCopyOption.ATOMIC_MOVE);
+      Files.move(group, GroupDirectory.quarantine(group), StandardCopyOption.ATOMIC_MOVE);
     } else {
-      Files.createDirectories(RaftFiles.quarantine(group));
+      Files.createDirectories(GroupDirectory.quarantine(group));
     }
     PrivateDirectory.sync(group.getParent());
   }
@@ -355,7 +362,7 @@ public record StartupDiskCheck(
 
   private void deleteGroups(DiskIdentity own) throws IOException {
     for (Path files : files(own)) {
-      RaftFiles.deleteAll(files);
+      GroupDirectory.deleteAll(files);
     }
   }
 
@@ -363,8 +370,8 @@ public record StartupDiskCheck(
   private boolean hasNothing(DiskIdentity own) throws IOException {
     for (Path files : files(own)) {
       if (own.bootstraps()
-          || FileStatus.exists(RaftFiles.quarantine(files))
-          || (FileStatus.exists(files) && !RaftFiles.hasNeverStarted(files))) {
+          || FileStatus.exists(GroupDirectory.quarantine(files))
+          || (FileStatus.exists(files) && !raftFiles.hasNeverStarted(files))) {
         return false;
       }
     }

@@ -37,34 +37,34 @@ public final class RaftBudget {
   private final ByteThrottle served;
   private volatile List<String> listed = List.of();
 
-  RaftBudget(ReplicaSettings settings) {
+  public RaftBudget(ReplicaSettings settings) {
     this.settings = settings;
     this.received = new ByteThrottle(settings.catchUpRate(), NodeClock.monotonicNanos());
     this.served = new ByteThrottle(settings.catchUpRate(), NodeClock.monotonicNanos());
   }
 
-  ByteThrottle received() {
+  public ByteThrottle received() {
     return received;
   }
 
-  ByteThrottle served() {
+  public ByteThrottle served() {
     return served;
   }
 
   /** The memory share of each replica that starts with the node, from 0.25 to 1 (a full share). */
-  static double shareAtStart(int replicas) {
+  public static double shareAtStart(int replicas) {
     return replicas <= FULL_SHARES
         ? 1
         : (FULL_SHARES + SMALL_SHARE * (replicas - FULL_SHARES)) / replicas;
   }
 
   /** The memory share of a replica that starts while {@code others} replicas are running. */
-  static double shareBeside(int others) {
+  public static double shareBeside(int others) {
     return others < FULL_SHARES ? 1 : SMALL_SHARE;
   }
 
   /** The size of a segment, which is the unit in which a Raft log is cached and purged. */
-  static long segmentBytes(double share, long heapBytes, long keptLogBytes) {
+  public static long segmentBytes(double share, long heapBytes, long keptLogBytes) {
     long full = Math.min(keptLogBytes, heapBytes / SEGMENTS_PER_HEAP);
     return Math.min(SEGMENT_BYTES_MAX, (long) (share * full));
   }
@@ -73,24 +73,24 @@ public final class RaftBudget {
    * The limit on the bytes of Raft entries that are queued for the disk. The queue needs no extra
    * heap, because the cached log segments contain the same entries.
    */
-  static long queueBytes(double share, long heapBytes) {
+  public static long queueBytes(double share, long heapBytes) {
     return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
   }
 
   /** How many decompressed bytes may wait for the store before a replica stops applying entries. */
-  static long expandedBytesMax(long heapBytes) {
+  public static long expandedBytesMax(long heapBytes) {
     return (long) (SMALL_SHARE * queueBytes(1, heapBytes));
   }
 
   /** The most bytes that a replica may send or request in one response of a catch-up. */
-  int pageBytesMax() {
+  public int pageBytesMax() {
     long all = NodeRuntime.current().heapBytes() / HEAP_PER_PAGES;
     long share = all / Math.max(FULL_SHARES, listed.size());
     return (int) Math.max(StoreCopy.PAGE_BYTES, Math.min(PAGE_BYTES_MAX, share));
   }
 
   /** How much of its Raft log each replica may retain now, in bytes. */
-  long keptLogBytes() {
+  public long keptLogBytes() {
     return settings.keptLogBytes() / Math.max(FULL_SHARES, replicas().size()) * FULL_SHARES;
   }
 
@@ -98,7 +98,7 @@ public final class RaftBudget {
    * The groups that have a Raft log on this node, by UUID. Lists the directory, because Ratis
    * cannot be queried while it is starting.
    */
-  List<String> replicas() {
+  public List<String> replicas() {
     try {
       listed =
           FileStatus.listIfExists(settings.directory()).stream()

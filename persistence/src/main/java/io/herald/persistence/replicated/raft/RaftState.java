@@ -1,30 +1,103 @@
 package io.herald.persistence.replicated.raft;
 
-import java.io.IOException;
-import java.util.Locale;
-import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
-import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.server.DivisionInfo;
+import io.herald.persistence.replicated.membership.RaftMember;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
 
-/** The state of a replica as Ratis reports it. */
-public record RaftState(String role, long term, boolean isLed, long applied) {
-  public static final RaftState NONE = new RaftState("follower", 0, false, -1);
+/**
+ * What a replica knows about itself and its group. It may be stale as soon as it has been read.
+ *
+ * @param storedTerm the last term that was written to disk; below {@code term} while that write is
+ *     in progress, or after it has failed
+ * @param leader the disk ID of the leader of {@code term}; empty if it is unknown
+ * @param isLeaderReady whether this replica leads, and has applied an entry of its own term
+ * @param configuration the latest one in the log, committed or not
+ * @param committed the commit index; like the other indexes, −1 if there is no such entry
+ * @param flushed the index of the last entry that is durable in this replica's log
+ */
+public record RaftState(
+    Phase phase,
+    Role role,
+    long term,
+    long storedTerm,
+    Optional<String> leader,
+    boolean isLeaderReady,
+    Configuration configuration,
+    long committed,
+    long flushed,
+    long applied) {
 
-  public static RaftState of(LocalReplica group) {
-    try {
-      DivisionInfo info = group.division().getInfo();
-      RaftPeerRole role = info.getCurrentRole();
-      if (role == null) { // Ratis has created the replica, but not yet started it
-        return NONE;
-      }
-      RaftPeerId leader = info.getLeaderId(); // read once, because an election clears it
-      return new RaftState(
-          role.name().toLowerCase(Locale.ROOT),
-          info.getCurrentTerm(),
-          leader != null && leader.toString().equals(group.group().leader()),
-          info.getLastAppliedIndex());
-    } catch (IOException | IllegalStateException notRunning) {
-      return NONE;
+  /** The state of a replica that has not read its files yet. */
+  public static final RaftState LOADING =
+      new RaftState(
+          Phase.LOADING,
+          Role.FOLLOWER,
+          0,
+          0,
+          Optional.empty(),
+          false,
+          new Configuration(List.of(), List.of(), -1),
+          -1,
+          -1,
+          -1);
+
+  /** The life cycle of a replica. */
+  public enum Phase {
+    /** It is reading its files. */
+    LOADING,
+    /** It accepts entries, but does not know yet that it is a member. */
+    JOINING,
+    RUNNING,
+    /** It has stopped, either on request or because Raft has given up on it. */
+    CLOSED
+  }
+
+  /** The roles of the Raft paper, section 5.1. */
+  public enum Role {
+    FOLLOWER,
+    CANDIDATE,
+    LEADER
+  }
+
+  /**
+   * The members of a group.
+   *
+   * @param previous the old members during a change (Raft paper, section 6); otherwise empty
+   * @param index the index of the configuration's entry. It is at most 0 for the initial members
+   */
+  public record Configuration(List<RaftMember> current, List<RaftMember> previous, long index) {
+    /** The current members, followed by those that are leaving. */
+    public List<RaftMember> all() {
+      return Stream.concat(current.stream(), previous.stream()).distinct().toList();
     }
+
+    public boolean isChanging() {
+      return !previous.isEmpty();
+    }
+
+    /** The members that a change in progress adds. */
+    public List<RaftMember> joining() {
+      return current.stream().filter(each -> isChanging() && !previous.contains(each)).toList();
+    }
+
+    /** The members that a change in progress removes. */
+    public List<RaftMember> leaving() {
+      return previous.stream().filter(each -> !current.contains(each)).toList();
+    }
+
+    /** The current or leaving member with a disk ID. */
+    public Optional<RaftMember> member(String disk) {
+      return all().stream().filter(each -> each.disk().equals(disk)).findFirst();
+    }
+  }
+
+  /** Whether the replica has read its files and has not stopped. */
+  public boolean isActive() {
+    return phase == Phase.JOINING || phase == Phase.RUNNING;
+  }
+
+  public boolean isLeader() {
+    return isActive() && role == Role.LEADER;
   }
 }

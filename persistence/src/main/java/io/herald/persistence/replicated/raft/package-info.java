@@ -1,5 +1,5 @@
 /**
- * The Raft groups on this node: their proposals, state machines, catch-up and repair. Only this
- * package and its subpackages may use Ratis types.
+ * The interfaces to Raft and to the links between nodes. Ratis implements them in production, and a
+ * model in the simulation. One contract test checks both.
  */
 package io.herald.persistence.replicated.raft;

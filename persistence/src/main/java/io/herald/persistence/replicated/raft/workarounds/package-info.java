@@ -1,2 +1,0 @@
-/** Workarounds for defects and gaps in Ratis; see docs/reference/library-workarounds.md. */
-package io.herald.persistence.replicated.raft.workarounds;

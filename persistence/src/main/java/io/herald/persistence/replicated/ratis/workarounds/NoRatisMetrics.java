@@ -1,0 +1,89 @@
+package io.herald.persistence.replicated.ratis.workarounds;
+
+import java.util.Collection;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.apache.ratis.metrics.LongCounter;
+import org.apache.ratis.metrics.MetricRegistries;
+import org.apache.ratis.metrics.MetricRegistryInfo;
+import org.apache.ratis.metrics.RatisMetricRegistry;
+import org.apache.ratis.metrics.Timekeeper;
+import org.apache.ratis.util.TimeDuration;
+
+/**
+ * Discards the unused Ratis metrics, which would otherwise update a dozen histograms for each
+ * entry. Ratis has no setting to disable them, so this class is registered as a service.
+ */
+public final class NoRatisMetrics extends MetricRegistries {
+  private record Nothing(MetricRegistryInfo getMetricRegistryInfo)
+      implements RatisMetricRegistry, LongCounter {
+    @Override
+    public Timekeeper timer(String name) {
+      return () -> () -> 0;
+    }
+
+    @Override
+    public LongCounter counter(String name) {
+      return this;
+    }
+
+    @Override
+    public boolean remove(String name) {
+      return false;
+    }
+
+    @Override
+    public <T> void gauge(String name, Supplier<Supplier<T>> gauge) {}
+
+    @Override
+    public void inc(long count) {}
+
+    @Override
+    public void dec(long count) {}
+
+    @Override
+    public long getCount() {
+      return 0;
+    }
+  }
+
+  @Override
+  public RatisMetricRegistry create(MetricRegistryInfo info) {
+    return new Nothing(info);
+  }
+
+  @Override
+  public Optional<RatisMetricRegistry> get(MetricRegistryInfo info) {
+    return Optional.empty();
+  }
+
+  @Override
+  public boolean remove(MetricRegistryInfo info) {
+    return false;
+  }
+
+  @Override
+  public Set<MetricRegistryInfo> getMetricRegistryInfos() {
+    return Set.of();
+  }
+
+  @Override
+  public Collection<RatisMetricRegistry> getMetricRegistries() {
+    return Set.of();
+  }
+
+  @Override
+  public void clear() {}
+
+  @Override
+  public void addReporterRegistration(
+      Consumer<RatisMetricRegistry> start, Consumer<RatisMetricRegistry> stop) {}
+
+  @Override
+  public void enableJmxReporter() {}
+
+  @Override
+  public void enableConsoleReporter(TimeDuration interval) {}
+}

@@ -1,0 +1,145 @@
+package io.herald.persistence.replicated.ratis.workarounds;
+
+import java.io.IOException;
+import java.lang.reflect.Field;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.client.impl.ClientProtoUtils;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.NotificationProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.MetadataProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.util.AwaitToRun;
+
+/** Operations that rely on how Ratis is implemented. */
+public final class RatisInternals {
+  private static final long HAND_OVER_PAUSE_NANOS = Duration.ofMillis(10).toNanos();
+
+  private RatisInternals() {}
+
+  /** Runs client requests on the calling thread, whereas the Ratis server uses a thread pool. */
+  public static RaftClientAsynchronousProtocol forClients(Division own) {
+    return (RaftClientAsynchronousProtocol) own;
+  }
+
+  /** Runs the requests of other members on the calling thread. */
+  public static RaftServerAsynchronousProtocol forMembers(Division own) {
+    return (RaftServerAsynchronousProtocol) own;
+  }
+
+  /**
+   * Stops the thread that evicts the log from memory. When Ratis closes the log, it waits for that
+   * thread while holding a lock that the thread may be waiting for.
+   */
+  public static void stopEviction(RaftLog log) {
+    try {
+      Field eviction = log.getClass().getDeclaredField("cacheEviction");
+      eviction.setAccessible(true);
+      ((AwaitToRun) eviction.get(log)).close();
+    } catch (ReflectiveOperationException otherRatis) {
+      throw new LinkageError("the internals of the Ratis log have changed", otherRatis);
+    }
+  }
+
+  /**
+   * Closes the open segment of a log, so that it can be purged. Ratis does that only when a segment
+   * is full or the term changes. This offers it an entry of a later term with an invalid index:
+   * Ratis rolls the segment, and then rejects the entry. Call this only from a callback that Ratis
+   * makes just before it appends an entry.
+   */
+  public static void rollSegment(RaftLog log) {
+    var invalid =
+        LogEntryProto.newBuilder()
+            .setTerm(Long.MAX_VALUE)
+            .setIndex(RaftLog.INVALID_LOG_INDEX)
+            .setMetadataEntry(MetadataProto.getDefaultInstance()); // others are rejected earlier
+    try {
+      var unused = log.appendEntry(invalid.build());
+    } catch (IllegalStateException rejected) {
+      return;
+    }
+    throw new LinkageError("the Ratis log has accepted an invalid entry");
+  }
+
+  /**
+   * Makes a follower accept entries after it has fetched a snapshot. Ratis rejects them until the
+   * leader sends another install-snapshot request, which a new leader may never do, so this node
+   * sends one to itself. Does nothing while there is no leader.
+   */
+  public static void resumeAfter(Division own, TermIndex snapshot) throws IOException {
+    long term = own.getInfo().getCurrentTerm(); // read first, so it is at most the leader's term
+    RaftPeerId leader = own.getInfo().getLeaderId();
+    if (leader == null) {
+      return;
+    }
+    var next = TermIndex.valueOf(snapshot.getTerm(), snapshot.getIndex() + 1);
+    var sender = RaftGroupMemberId.valueOf(leader, own.getMemberId().getGroupId());
+    var request =
+        InstallSnapshotRequestProto.newBuilder()
+            .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(sender, own.getId()))
+            .setLeaderTerm(term)
+            .setNotification(
+                NotificationProto.newBuilder().setFirstAvailableTermIndex(next.toProto()));
+    var unused = own.getRaftServer().installSnapshot(request.build());
+  }
+
+  /**
+   * Transfers leadership while a new member is catching up, during which Ratis rejects transfers.
+   * This sends the same request as a Ratis transfer (Ongaro's dissertation, section 3.10), and the
+   * target accepts it once it has all entries. The caller must have stopped writing.
+   *
+   * @return whether the target has become the leader in time
+   */
+  public static boolean handOver(Division own, RaftPeerId target, Duration timeout) {
+    long begun = System.nanoTime();
+    boolean isAccepted = false;
+    while (!target.equals(own.getInfo().getLeaderId())
+        && System.nanoTime() - begun < timeout.toNanos()) {
+      TermIndex last = own.getRaftLog().getLastEntryTermIndex();
+      if (!isAccepted && own.getInfo().isLeader() && last != null) {
+        isAccepted = startElection(own, target, last);
+      }
+      LockSupport.parkNanos(HAND_OVER_PAUSE_NANOS);
+    }
+    return target.equals(own.getInfo().getLeaderId());
+  }
+
+  /**
+   * Stops the eviction thread of a log that Ratis has failed to open. Ratis keeps no reference to
+   * that log, but the thread would keep its write buffer of 8 MiB in memory.
+   */
+  public static void stopOrphanedEviction(Division own) {
+    Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().startsWith(own.getMemberId() + "-cacheEviction"))
+        .forEach(Thread::interrupt);
+  }
+
+  /** Asks a follower to start an election if its log reaches {@code last}. */
+  static StartLeaderElectionRequestProto electionRequest(
+      RaftGroupMemberId leader, RaftPeerId follower, TermIndex last) {
+    return StartLeaderElectionRequestProto.newBuilder()
+        .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(leader, follower))
+        .setLeaderLastEntry(last.toProto())
+        .build();
+  }
+
+  private static boolean startElection(Division own, RaftPeerId target, TermIndex last) {
+    try {
+      return own.getRaftServer()
+          .getServerRpc()
+          .startLeaderElection(electionRequest(own.getMemberId(), target, last))
+          .getServerReply()
+          .getSuccess();
+    } catch (IOException silent) {
+      return false;
+    }
+  }
+}

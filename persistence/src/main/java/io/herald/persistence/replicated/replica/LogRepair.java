@@ -1,0 +1,115 @@
+package io.herald.persistence.replicated.replica;
+
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.RaftBudget;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replaces a replica's damaged logs with copies from other members. The node's sync thread calls
+ * it, and no entries are applied while a log is being copied.
+ */
+public final class LogRepair {
+  private static final Logger LOG = LoggerFactory.getLogger(LogRepair.class);
+
+  private final RunningReplica replica;
+  private final EmbeddedStore store;
+  private final ReplicaGroup group;
+  private final EntryApplier applier;
+  private final RaftBudget budget;
+
+  /**
+   * The last Raft log index that may have been applied before this replica started. Repairs wait
+   * until replay reaches that index, because a store log that a replayed entry is about to delete
+   * may already be gone, and would look damaged.
+   */
+  private volatile long appliedBefore = -1;
+
+  LogRepair(RunningReplica replica, EntryApplier applier, RaftBudget budget) {
+    this.replica = replica;
+    this.store = replica.store();
+    this.group = replica.group();
+    this.applier = applier;
+    this.budget = budget;
+  }
+
+  void onOpen() {
+    appliedBefore = replica.log().syncedIndex();
+  }
+
+  /**
+   * Repairs this node's damaged logs by copying them from other nodes.
+   *
+   * @throws IOException if this node's disk keeps failing
+   */
+  public void run(List<RaftMember> others) throws IOException {
+    if (replica.isIntact()) {
+      return;
+    }
+    String leader = group.leader(); // the leader is in sync and most likely to respond
+    List<RaftMember> sources =
+        others.stream()
+            .sorted(Comparator.comparing(other -> !other.disk().equals(leader)))
+            .toList();
+    long last = replica.log().nextIndex() - 1;
+    if (replica.isCopying() || applier.position().index() < Math.min(appliedBefore, last)) {
+      return;
+    }
+    applier.awaitStore(); // a deletion may still be in progress
+    replica.reportDamage();
+    // All replicas repair logs in the same order. Otherwise, two replicas could each wait for
+    // the other to repair a different log; see ReplicaQueries.hasLog.
+    for (Map.Entry<String, Long> log : new TreeMap<>(replica.damaged()).entrySet()) {
+      synchronized (applier.order()) { // apply no Raft entries while the log is copied
+        applier.awaitStore();
+        if (replica.isCopying()
+            || replica.isClosed()
+            || !group.keys().test(log.getKey())
+            || !tryRepair(log.getKey(), log.getValue(), sources)) {
+          return;
+        }
+      }
+    }
+  }
+
+  private boolean tryRepair(String id, long highest, List<RaftMember> others) throws IOException {
+    long index = applier.position().index();
+    int damaged = 0;
+    for (RaftMember other : others) {
+      var remote = new RemoteReplica(group, other);
+      try {
+        if (!remote.hasLog(id, highest, index)) {
+          damaged++;
+        } else {
+          // Copy without a rate limit, because this replica applies no entries meanwhile.
+          var source =
+              new RemoteSource(
+                  remote, index, replica::checkIsOpen, Optional.empty(), budget.pageBytesMax());
+          new CatchUp(store, source).replace(id, highest);
+          LOG.info("Repaired {} with a copy from {}", id, other.node());
+          return true;
+        }
+      } catch (IOException | UncheckedIOException silent) {
+        LOG.info("Cannot copy {} from {} yet: {}", id, other.node(), silent.getMessage());
+      } catch (CompletionException failure) {
+        if (failure.getCause() instanceof IOException disk) {
+          throw disk;
+        }
+        LOG.info("Cannot copy {} from {} yet: {}", id, other.node(), failure.getCause().toString());
+      }
+    }
+    if (damaged == others.size()) {
+      store.accept(id);
+    }
+    return damaged == others.size();
+  }
+}
