@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "444ded1b158adaf67e5791b3d6fd55f027224268";
+  private static final String COMMIT = "3772f10dfbd3a4857c558fd509cf70bbfed3bf4e";
 
   private static final List<String> MODULES =
       List.of(
