@@ -31,13 +31,6 @@
     </dependency>
     <dependency>
       <groupId>io.herald</groupId>
-      <artifactId>herald-persistence</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.herald</groupId>
       <artifactId>herald-testkit</artifactId>
       <scope>test</scope>
     </dependency>

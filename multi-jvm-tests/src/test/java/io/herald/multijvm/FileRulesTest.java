@@ -3,9 +3,7 @@ package io.herald.multijvm;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
-import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.ImportOption.DoNotIncludeTests;
-import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
@@ -21,16 +19,8 @@ import com.tngtech.archunit.lang.ArchRule;
       "io.herald.tools",
       "io.herald.apps"
     },
-    importOptions = {DoNotIncludeTests.class, FileRulesTest.WithoutTestJars.class})
+    importOptions = DoNotIncludeTests.class)
 class FileRulesTest {
-  /** Leaves out the test classes that other modules share. */
-  static final class WithoutTestJars implements ImportOption {
-    @Override
-    public boolean includes(Location location) {
-      return !location.contains("-tests.jar");
-    }
-  }
-
   /** The methods that return false, null or 0 after an I/O error. */
   private static final String HIDES_ERRORS =
       "java\\.nio\\.file\\.Files\\.(exists|notExists|is(Directory|RegularFile|SymbolicLink|Readable|Writable))\\(.*"

@@ -16,15 +16,15 @@ import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
-import io.herald.multijvm.simulation.FaultyFileSystem;
 import io.herald.multijvm.simulation.Footprint;
 import io.herald.multijvm.simulation.OldCounters;
+import io.herald.multijvm.simulation.SimulatedDisk;
 import io.herald.multijvm.simulation.SimulatedNode;
 import io.herald.multijvm.simulation.SimulatedNode.Tuning;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.multijvm.simulation.StoreFiles;
 import io.herald.multijvm.simulation.World;
-import io.herald.persistence.journal.SimulatedDisk;
 import io.herald.persistence.journal.StoredText;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.testkit.NsqConnection;
@@ -100,14 +100,14 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     private SimulatedNode process; // null while it is down
     private Footprint initial;
 
-    private Machine(int index, Path directory, long bytes) throws IOException {
+    private Machine(int index, long bytes) {
       this.index = index;
-      this.disk = new SimulatedDisk(simulation, directory.resolve("node" + index), bytes);
+      this.disk = new SimulatedDisk(simulation, "node" + index, bytes);
       disk.onFailure = this::onDiskFailure;
     }
 
     /** A single failure may come at any time, also in the first second of the next process. */
-    private void onDiskFailure(FaultyFileSystem.Call call) {
+    private void onDiskFailure(SimulatedDisk.Call call) {
       situations.count("failed " + call, true);
       situations.count("failed " + call + " at startup", isStarting);
       hasDiskFailed = true;
@@ -172,7 +172,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       running.kill();
       process = null;
       if (!isKill && world.raft.isEmpty()) { // the archive hides local damage from consumers
-        disk.damage().forEach(each -> run.fail(new Finding(Invariant.I1_KEPT, "damage: " + each)));
+        StoreFiles.damage(disk)
+            .forEach(each -> run.fail(new Finding(Invariant.I1_KEPT, "damage: " + each)));
       }
       disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
     }
@@ -187,16 +188,15 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     }
   }
 
-  /** Creates the nodes' disks in a directory. The reserve of one that fills up must fit cursors. */
-  SimulatedDeployment(Store store, Script script, Path directory, Tally situations)
-      throws IOException {
+  /** Creates the nodes' disks. The reserve of one that fills up must fit cursors. */
+  SimulatedDeployment(Store store, Script script, Tally situations) {
     super(store, fillsDisk(script) ? 16 : Host.running().simulation().oneOf(32, 64, 256));
     this.situations = situations;
     this.world = new World(simulation, store.nodes, scale, bucket);
     this.tuning = Tuning.of(world);
     world.onStored = this::onStored;
     for (int index = 0; index < store.nodes; index++) {
-      nodes.add(new Machine(index, directory, fillsDisk(script) ? (256L << 20) / scale : 1L << 30));
+      nodes.add(new Machine(index, fillsDisk(script) ? (256L << 20) / scale : 1L << 30));
     }
     script.lines().stream()
         .limit(1)
@@ -320,7 +320,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       case "transfer" -> world.raft.orElseThrow().transfer(step.number("node", 0));
       case "stall-disk" -> {
         if (machine.isRunning()) {
-          machine.process.host.stallDisk(TimeUnit.MILLISECONDS.toNanos(millis));
+          machine.disk.stall(TimeUnit.MILLISECONDS.toNanos(millis));
           disturb(step.verb(), 0, millis + LATE.toMillis());
           endangerFinishes(step.verb());
         }
@@ -380,7 +380,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     Map<String, byte[]> all = new TreeMap<>(bucket.objects());
     for (Machine machine : nodes) {
       try (Stream<Path> files = Files.walk(machine.disk.path())) {
-        for (Path file : files.filter(each -> each.toFile().isFile()).toList()) {
+        for (Path file : files.filter(Files::isRegularFile).toList()) {
           all.put(
               "node" + machine.index + "/" + machine.disk.path().relativize(file),
               Files.readAllBytes(file));
@@ -413,7 +413,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
    */
   private void failDisk(Machine machine, Step step) {
     String calls = step.text("only") + step.text("calls");
-    Set<FaultyFileSystem.Call> failing = EnumSet.allOf(FaultyFileSystem.Call.class);
+    Set<SimulatedDisk.Call> failing = EnumSet.allOf(SimulatedDisk.Call.class);
     if (!calls.equals("all")) {
       List<String> names = List.of((calls.isEmpty() ? "create,write,fsync" : calls).split(",", -1));
       failing.removeIf(each -> !names.contains(each.name().toLowerCase(Locale.ROOT)));
@@ -434,12 +434,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
 
   @Override
   Optional<Closeable> hideSegment(Step step) throws IOException {
-    Machine machine = nodes.get(0);
-    if (!machine.disk.wasClosedCleanly()) {
-      return Optional.empty(); // its last batches may be only in the commit log
-    }
     Optional<Closeable> hidden =
-        machine.disk.hideSegment(step.number("segment", 0), step.is("file"));
+        StoreFiles.hideSegment(nodes.get(0).disk, step.number("segment", 0), step.is("file"));
     situations.count("hidden segment", hidden.isPresent());
     disturb(step.verb(), 0, step.number("millis", 0) + AFTERMATH_MILLIS);
     return hidden;
@@ -458,7 +454,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   /** With {@code --durability=process}, only the process dies, because the model allows no loss. */
-  private void cutPower(List<Machine> machines) throws IOException {
+  private void cutPower(List<Machine> machines) {
     boolean isEmbedded = world.raft.isEmpty();
     for (Machine machine : machines) {
       machine.stop(true);
@@ -583,7 +579,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   void restore(byte[] backup, Map<String, byte[]> objects) throws IOException {
     growDisks();
     bucket.objects().putAll(objects);
-    nodes.get(0).disk.restore(backup);
+    StoreFiles.restore(nodes.get(0).disk, backup);
     startAll();
   }
 

@@ -5,7 +5,6 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import io.herald.multijvm.faults.history.Invariant;
-import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.model.Driver.Failure;
 import io.herald.multijvm.simulation.Determinism;
 import io.herald.multijvm.simulation.Simulation;
@@ -15,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -41,7 +39,6 @@ final class Simulator {
 
   private static final boolean CONTINUES = Boolean.getBoolean("model.continue");
 
-  private final Path directory;
   private final Tally tally = new Tally();
   private final Tally situations = new Tally();
   private SimulatedDeployment deployment; // null between scripts
@@ -50,32 +47,18 @@ final class Simulator {
 
   private record Result(Optional<Failure> failure, long hash, long events, long seconds) {}
 
-  private Simulator(Path directory) {
-    this.directory = directory;
-  }
+  private Simulator() {}
 
   public static void main(String[] jobs) throws Exception {
     Determinism.install();
-    Path directory = createDirectory();
-    Simulator simulator = new Simulator(directory);
+    Simulator simulator = new Simulator();
     simulator.captureLog();
     boolean hasPassed = true;
-    try {
-      for (int n = 0; n < jobs.length && (hasPassed || CONTINUES); n++) {
-        hasPassed &= simulator.runJob(jobs[n]);
-      }
-    } finally {
-      WorkDirectory.delete(directory);
+    for (int n = 0; n < jobs.length && (hasPassed || CONTINUES); n++) {
+      hasPassed &= simulator.runJob(jobs[n]);
     }
     System.out.println("steps: " + simulator.tally + "\nsituations: " + simulator.situations);
     System.exit(hasPassed ? 0 : 1);
-  }
-
-  /** The path is equally long in every run: errors contain it, and their lengths are traced. */
-  private static Path createDirectory() throws IOException {
-    Path memory = Path.of("/dev/shm");
-    Path parent = Files.isWritable(memory) ? memory : WorkDirectory.base();
-    return Files.createDirectory(parent.resolve("herald-" + UUID.randomUUID()));
   }
 
   private void captureLog() {
@@ -177,7 +160,7 @@ final class Simulator {
       Optional<Failure> failure =
           simulation.run(
               () -> {
-                deployment = new SimulatedDeployment(store, script, directory, situations);
+                deployment = new SimulatedDeployment(store, script, situations);
                 try {
                   return new Driver(() -> deployment, tally).run(script);
                 } finally {
@@ -186,8 +169,6 @@ final class Simulator {
                 }
               });
       failure.ifPresent(each -> simulation.failures().forEach(each.finding()::addSuppressed));
-      WorkDirectory.delete(directory);
-      Files.createDirectory(directory);
       return new Result(
           failure,
           simulation.hash(),

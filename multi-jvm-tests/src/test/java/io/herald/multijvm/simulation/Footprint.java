@@ -3,9 +3,11 @@ package io.herald.multijvm.simulation;
 import akka.actor.ActorCell;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeRuntime;
-import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -22,6 +24,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Everything that a simulated node uses: its files, its actors, the usage of its budgets, and the
@@ -71,7 +74,7 @@ public final class Footprint {
 
   Footprint(NodeRuntime runtime, Path directory, List<Object> roots) {
     addBudgets(runtime);
-    addFiles(directory.toFile(), "");
+    addFiles(directory);
     addObjects(roots);
   }
 
@@ -100,10 +103,11 @@ public final class Footprint {
     NodeRuntime.install(caller);
   }
 
-  private void addFiles(File directory, String prefix) {
-    for (File file : Objects.requireNonNullElse(directory.listFiles(), new File[0])) {
-      add("file " + prefix + file.getName(), 1);
-      addFiles(file, prefix + file.getName() + "/");
+  private void addFiles(Path directory) {
+    try (Stream<Path> files = Files.walk(directory)) {
+      files.skip(1).forEach(file -> add("file " + directory.relativize(file), 1));
+    } catch (IOException unexpected) {
+      throw new UncheckedIOException(unexpected);
     }
   }
 

@@ -47,11 +47,13 @@ import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
 import io.herald.persistence.archive.SimulatedArchive;
 import io.herald.persistence.journal.Backup;
+import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RestoreMark;
-import io.herald.persistence.journal.SimulatedDisk;
 import io.herald.persistence.replicated.SimulatedRaft;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
@@ -181,17 +183,19 @@ public final class SimulatedNode {
     LoadedSettings loaded = settings();
     Settings settings = loaded.settings();
     sockets = new SimulatedSockets(host, tuning.loops());
+    disk.mount(host, this::kill);
+    DataDirectory data = DataDirectory.open(disk.path());
     ActorSystemSetup setup =
         ActorSystemSetup.create(
             SimulatedAkka.setup(tuning.akka()),
-            disk.mount(host, member.map(each -> each), this::kill));
+            member
+                .map(each -> new EmbeddedStoreSetup(data, each))
+                .orElseGet(() -> new EmbeddedStoreSetup(data)));
     NodeClock.resume(settings.node().clockFile(), line -> {});
     system = ActorSystem.create(Behaviors.empty(), "herald", setup);
     world.running.add(this);
     store = EmbeddedStore.of(system);
-    disk.forgetModificationTimes();
     SealedSegments.compress(store);
-    host.pause(20_000_000); // until the compressor has read those times
     try {
       broker =
           new LocalBroker(
@@ -219,11 +223,10 @@ public final class SimulatedNode {
     return host.await(stage.toCompletableFuture());
   }
 
-  /** The settings, with a segment size below the range of its flag. */
+  /** The settings, with the simulated disk and a segment size below the range of its flag. */
   private LoadedSettings settings() {
     List<String> flags = new ArrayList<>();
     tuning.flags().forEach((name, value) -> flags.add("--" + name + "=" + value));
-    flags.add("--data-path=" + disk.path());
     world.raft.ifPresent(
         raft -> Stream.of(1, 2, 3).forEach(n -> flags.add("--cluster-seed=127.0.0." + n)));
     LoadedSettings loaded = SettingsLoader.load(flags, Map.of());
@@ -232,7 +235,8 @@ public final class SimulatedNode {
             ? loaded.settings().store().segmentBytes()
             : 1 << 20;
     Record small = with(loaded.settings().store(), "segmentBytes", bytes / world.scale);
-    return with(loaded, "settings", with(loaded.settings(), "store", small));
+    Record node = with(loaded.settings().node(), "dataPath", disk.path());
+    return with(loaded, "settings", with(with(loaded.settings(), "store", small), "node", node));
   }
 
   @SuppressWarnings("unchecked") // the constructor is that of the same record
@@ -259,7 +263,7 @@ public final class SimulatedNode {
         store,
         PersistenceQuery.get(system)
             .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
-        disk.space(store),
+        DiskSpace.of(store),
         member.<Leadership>map(each -> each).orElse(SoleLeader.INSTANCE),
         member.map(each -> each),
         () -> restoredMillis,

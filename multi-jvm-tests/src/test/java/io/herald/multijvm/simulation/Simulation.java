@@ -481,7 +481,6 @@ public final class Simulation {
     private final Map<String, Lane> lanes = new HashMap<>();
     private boolean isAlive = true;
     private List<Event> postponed; // null unless it is frozen
-    private long diskStalledUntil;
 
     public Host(String name, long heapBytes) {
       this.name = name;
@@ -509,12 +508,12 @@ public final class Simulation {
 
     @Override
     public ExecutorService pool(String pool, int threads) {
-      return new Lane(this, pool, threads);
+      return new Lane(this, threads);
     }
 
     /** The threads with this name, which outlive any of their users. */
     public Lane lane(String lane, int threads) {
-      Lane shared = lanes.computeIfAbsent(lane, any -> new Lane(this, lane, threads));
+      Lane shared = lanes.computeIfAbsent(lane, any -> new Lane(this, threads));
       shared.isAkka = !lane.equals("main");
       return shared;
     }
@@ -595,33 +594,21 @@ public final class Simulation {
       }
       postponed = null;
     }
-
-    /** Stalls the store's threads for this long; 0 ends that for tasks that have not waited. */
-    public void stallDisk(long nanos) {
-      diskStalledUntil = now + nanos;
-    }
-
-    /** The rest of a {@link #stallDisk}, in nanoseconds. */
-    public long diskStall() {
-      return Math.max(0, diskStalledUntil - now);
-    }
   }
 
   /** A thread pool, which starts its tasks in order. The seed makes some pools slow. */
   public final class Lane extends AbstractExecutorService {
     private final Host owner;
     private final int threads;
-    private final boolean waitsForDisk;
     private final int micros = oneOf(5, 20, 100, 500);
     private final Queue<Runnable> tasks = new ArrayDeque<>();
     private int running;
     private boolean isAkka;
     private boolean isShutdown;
 
-    private Lane(Host owner, String name, int threads) {
+    private Lane(Host owner, int threads) {
       this.owner = owner;
       this.threads = threads;
-      this.waitsForDisk = name.matches("herald.store(?!-commit).*"); // that one waits in its fsync
     }
 
     @Override
@@ -637,7 +624,7 @@ public final class Simulation {
     }
 
     private void scheduleNext() {
-      owner.after(delay(micros) + (waitsForDisk ? owner.diskStall() : 0), this::runNext);
+      owner.after(delay(micros), this::runNext);
     }
 
     private void runNext() {
