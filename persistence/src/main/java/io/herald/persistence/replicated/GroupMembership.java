@@ -63,6 +63,14 @@ record GroupMembership(
         : registered.stream().map(Assignment.Node::address).toList();
   }
 
+  /** The seeds and all known nodes, except this one. */
+  List<Endpoint> otherNodes() {
+    return Stream.concat(settings.seeds().stream(), nodes().stream())
+        .distinct()
+        .filter(each -> !each.equals(settings.self()))
+        .toList();
+  }
+
   /** The other nodes that share a group with this node, now or according to the assignment. */
   Set<Endpoint> neighbors() {
     Set<Endpoint> all = new HashSet<>();

@@ -1,10 +1,13 @@
 package io.herald.persistence.replicated;
 
 import akka.Done;
+import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
+import io.herald.persistence.replicated.raft.PeerCalls;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -16,8 +19,8 @@ import java.util.concurrent.TimeUnit;
  * methods are thread-safe.
  *
  * <pre>
- * joining ──► placed ──► admitted ── the groups have leaders ──► balancing ──► complete
- *    └──► failed
+ * started ──► joining ──► placed ──► admitted ── the groups have leaders ──► balancing ──► complete
+ *                └──► failed
  * </pre>
  */
 final class StartupProgress {
@@ -46,10 +49,17 @@ final class StartupProgress {
    */
   record Group(boolean hasPlace, boolean isJoined, boolean canWait) {}
 
+  /** The cluster that this node is waiting to join. */
+  record Awaited(Optional<String> id, ClusterLayout layout) {}
+
   private final long lateNanos;
+  private final CompletableFuture<Done> started = new CompletableFuture<>();
   private final CompletableFuture<Done> placed = new CompletableFuture<>();
   private final CompletableFuture<Done> balanced = new CompletableFuture<>();
   private OptionalLong listeningSinceNanos = OptionalLong.empty();
+  private volatile boolean mayJoin;
+  private volatile Awaited awaited = new Awaited(Optional.empty(), ClusterLayout.NONE);
+  private volatile String obstacle = "Waiting for the other nodes";
   private volatile boolean isAdmitted;
   private volatile boolean hasLeaders;
   private OptionalLong firstLedNanos = OptionalLong.empty(); // when any group first had a leader
@@ -57,6 +67,45 @@ final class StartupProgress {
 
   StartupProgress(Duration failureAfter) {
     this.lateNanos = LEADERS_LATE * failureAfter.toNanos();
+  }
+
+  /** Records that this node has checked its data, and that Raft runs. */
+  void onStarted() {
+    started.complete(Done.getInstance());
+  }
+
+  boolean hasStarted() {
+    return started.isDone();
+  }
+
+  CompletionStage<Done> whenStarted() {
+    return started;
+  }
+
+  void allowJoining() {
+    mayJoin = true;
+  }
+
+  boolean mayJoin() {
+    return mayJoin;
+  }
+
+  Awaited awaited() {
+    return awaited;
+  }
+
+  void awaited(Awaited cluster) {
+    awaited = cluster;
+  }
+
+  /** What the startup is waiting for, as a sentence for the operator. */
+  String obstacle(PeerCalls links) {
+    return obstacle
+        + links.misdirected().map(wrong -> ". DNS may be out of date: " + wrong).orElse("");
+  }
+
+  void obstacle(String sentence) {
+    obstacle = sentence;
   }
 
   /**

@@ -37,7 +37,7 @@ class ReadsWhileScalingTest extends ThreeMachines {
     for (Machine machine : machines) {
       Await.until("it has all logs", () -> machine.store().ids().containsAll(ids));
     }
-    List<Backup.Part> outdated = machines[0].replicas().parts(List.of());
+    List<Backup.Part> outdated = machines[0].replicas().backupParts();
     try (InputStream early = beginBackup(0)) {
       addMachine();
       Await.until(

@@ -142,7 +142,7 @@ class ReplicaMembersTest extends ThreeMachines {
   void aLeaderHandsOverForItsArchiveAndWhileItsGroupCopiesAReplica() throws Exception {
     storeOn(2, ID, 1, "one");
     for (int i = 0; i < 2; i++) {
-      var unused = machines[i].replicas().exchange("proof", 7);
+      var unused = machines[i].replicas().peerArchives().exchange("proof", 7);
     }
     Await.until(() -> "a machine that can read the archive leads", LIMIT, () -> home(ID) != 2);
 

@@ -176,7 +176,7 @@ class CatchUpModelTest {
     applied = end;
   }
 
-  /** The steps of {@code ReplicaStateMachine.catchUpFrom}. */
+  /** The steps of {@code CatchUpRunner.catchUpFrom}. */
   private CatchUp catchUp(int pagesMax, int commitsPerPage) throws IOException {
     int index = raftLog.size();
     commit(commitsPerPage);
