@@ -609,10 +609,7 @@ class ReplicasTest extends ThreeMachines {
     stop(1);
     lead(0);
     var turns =
-        (Map<?, ?>)
-            field(
-                field(field(field(machines[2].replicas(), "server"), "transport"), "incoming"),
-                "turns");
+        (Map<?, ?>) field(field(field(machines[2].raft(), "transport"), "incoming"), "turns");
     List<Semaphore> locks = Stream.of(turns.values().toArray()).map(Semaphore.class::cast).toList();
     locks.forEach(Semaphore::acquireUninterruptibly); // like a stalled disk
     CompletableFuture<?> sameNumber;

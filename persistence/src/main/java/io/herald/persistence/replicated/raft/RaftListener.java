@@ -42,7 +42,10 @@ public interface RaftListener {
    */
   CompletableFuture<?> apply(LogPosition position, ByteBuffer entry);
 
-  /** Called instead of {@link #apply} for Raft's own entries, one of which starts each term. */
+  /**
+   * Called instead of {@link #apply} for the entries that Raft writes itself, such as the first of
+   * each term.
+   */
   void skip(LogPosition position);
 
   /** The last entry that need not be replayed after a crash. It takes the place of a snapshot. */

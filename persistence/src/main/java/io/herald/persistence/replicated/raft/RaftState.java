@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * @param storedTerm the last term that was written to disk; below {@code term} while that write is
  *     in progress, or after it has failed
  * @param leader the disk ID of the leader of {@code term}; empty if it is unknown
- * @param isLeaderReady whether this replica leads, and has applied an entry of its own term
+ * @param isLeaderReady whether this replica leads, and has applied an entry of the current term
  * @param configuration the latest one in the log, committed or not
  * @param committed the commit index; like the other indexes, −1 if there is no such entry
  * @param flushed the index of the last entry that is durable in this replica's log
@@ -49,7 +49,7 @@ public record RaftState(
     /** It accepts entries, but does not know yet that it is a member. */
     JOINING,
     RUNNING,
-    /** It has stopped, either on request or because Raft has given up on it. */
+    /** It has stopped, either on request or because Raft has closed it after an error. */
     CLOSED
   }
 

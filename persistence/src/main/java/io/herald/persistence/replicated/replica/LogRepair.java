@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces a replica's damaged logs with copies from other members. The node's sync thread calls
+ * Repairs a replica's damaged logs by copying them from other members. The node's sync thread calls
  * it, and no entries are applied while a log is being copied.
  */
 public final class LogRepair {

@@ -3,7 +3,7 @@ package io.herald.persistence.replicated.ratis;
 import java.io.IOException;
 import org.apache.ratis.server.RaftServer;
 
-/** Gives tests of the workarounds access to Ratis's own objects. */
+/** Exposes the objects of Ratis to the tests of the workarounds. */
 public final class RatisDivisions {
   private RatisDivisions() {}
 
