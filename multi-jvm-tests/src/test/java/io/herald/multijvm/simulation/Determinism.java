@@ -1,6 +1,9 @@
 package io.herald.multijvm.simulation;
 
 import java.lang.reflect.Field;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ThreadLocalRandom;
@@ -10,18 +13,33 @@ import java.util.concurrent.ThreadLocalRandom;
  * private fields, so it is only for a {@link SimulatorJvm}.
  */
 public final class Determinism {
+  /**
+   * Keeps the JIT away from the iterators of {@code Set.of} and {@code Map.of}. The JVM uses them
+   * before {@code main}, and compiled code would keep their random order as a constant.
+   */
+  static final List<String> INTERPRETED_ITERATORS =
+      List.of(
+          "-XX:CompileCommand=quiet",
+          "-XX:CompileCommand=exclude,java.util.ImmutableCollections$Set12*::*",
+          "-XX:CompileCommand=exclude,java.util.ImmutableCollections$SetN$*::*",
+          "-XX:CompileCommand=exclude,java.util.ImmutableCollections$MapN$*::*");
+
+  private static final String ITERATION_ORDER = "[[1, 2], [1, 2], [3, 2, 1], [3, 2, 1]]";
+
   private Determinism() {}
 
-  /** Call this first in {@code main}, before the JIT compiles the old values into any code. */
+  /**
+   * Call this first in {@code main}.
+   *
+   * @throws IllegalStateException if this JVM lacks the options of a {@link SimulatorJvm}
+   */
   public static void install() throws ReflectiveOperationException {
     if (!LockAgent.isInstalled()) {
       throw new IllegalStateException(
           "this JVM needs ASM, and a -javaagent jar with Premain-Class: "
               + LockAgent.class.getName());
     }
-    Class<?> collections = Class.forName("java.util.ImmutableCollections");
-    setStatic(collections, "SALT32L", "putLong", long.class, 1L); // the order of Set.of and Map.of
-    setStatic(collections, "REVERSE", "putBoolean", boolean.class, false);
+    fixIterationOrder();
     ForkJoinPool common = // runs the dependent stages of every future from Akka
         new ForkJoinPool(1) {
           @Override
@@ -31,6 +49,33 @@ public final class Determinism {
         };
     var unused = new CompletableFuture<Void>(); // initializes the class
     setStatic(CompletableFuture.class, "ASYNC_POOL", "putObject", Object.class, common);
+  }
+
+  /** Makes the iterators hot in another order first, so that a JIT that compiles them is caught. */
+  private static void fixIterationOrder() throws ReflectiveOperationException {
+    setIterationOrder(1L << 31, true);
+    for (int n = 0; n < 10_000; n++) {
+      var unused = iterationOrder();
+    }
+    setIterationOrder(1, false);
+    if (!iterationOrder().equals(ITERATION_ORDER)) {
+      throw new IllegalStateException(
+          "the JIT has changed the order of Set.of; this JVM needs "
+              + String.join(" ", INTERPRETED_ITERATORS));
+    }
+  }
+
+  private static void setIterationOrder(long salt, boolean isReversed)
+      throws ReflectiveOperationException {
+    Class<?> collections = Class.forName("java.util.ImmutableCollections");
+    setStatic(collections, "SALT32L", "putLong", long.class, salt);
+    setStatic(collections, "REVERSE", "putBoolean", boolean.class, isReversed);
+  }
+
+  private static String iterationOrder() {
+    Set<Integer> pair = Set.of(1, 2);
+    return List.of(pair, List.copyOf(pair), Set.of(1, 2, 3), Map.of(1, 1, 2, 2, 3, 3).keySet())
+        .toString();
   }
 
   private static <T> void setStatic(

@@ -40,6 +40,7 @@ public final class SimulatorJvm {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(OPTIONS);
+    command.addAll(Determinism.INTERPRETED_ITERATORS);
     command.add("-javaagent:" + writeAgentJar());
     command.add("-XX:TieredStopAtLevel=" + (isLong ? 4 : 1));
     System.getProperties().stringPropertyNames().stream()
