@@ -11,6 +11,7 @@ import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nam
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -219,6 +220,8 @@ class ModuleRulesTest {
           "java\\.lang\\.(System\\.(nanoTime|currentTimeMillis)|Math\\.random|Thread\\.<init>)\\(.*",
           "java\\.time\\.\\w+\\.(now|system|systemUTC|systemDefaultZone)\\(.*",
           "java\\.util\\.(UUID\\.randomUUID|(Splittable)?Random\\.<init>)\\(\\)",
+          "java\\.security\\.SecureRandom\\..*",
+          "java\\.(nio\\.file\\.Files|io\\.File)\\.createTemp.*",
           "java\\.util\\.concurrent\\.(Executors|\\w*PoolExecutor|ForkJoinPool|locks\\.LockSupport)\\..*",
           ".*CompletableFuture\\.(orTimeout|completeOnTimeout|delayedExecutor|get)\\(.*",
           ".*\\.DaemonThread\\..*");
@@ -232,6 +235,21 @@ class ModuleRulesTest {
               DescribedPredicate.describe(
                   "it is not deterministic",
                   access -> access.getTarget().getFullName().matches(NONDETERMINISTIC)));
+
+  /** A static variable would outlive a simulated process. Use {@code NodeRuntime.Local}. */
+  @ArchTest
+  static final ArchRule SIMULATED_CODE_HAS_NO_STATIC_VARIABLES =
+      fields()
+          .that()
+          .areStatic()
+          .and()
+          .areDeclaredInClassesThat(
+              SIMULATED.and(
+                  not(nameMatching(".*\\.(MemoryStats|LogLevels|EventLoops)")))) // JVM-wide
+          .should()
+          .beFinal()
+          .andShould()
+          .notHaveRawType(resideInAPackage("java.util.concurrent.atomic"));
 
   /** This keeps auth requests from blocking the node's threads. */
   @ArchTest

@@ -2,8 +2,10 @@ package io.herald.broker.api;
 
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.name.TopicName;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Limits deliveries as the memory budget {@link HeapBudget#DELIVERIES} fills up. A channel charges
@@ -24,7 +26,8 @@ public final class DeliveryMemory {
 
   private static final long RECENT_NANOS = Timeouts.MEMORY_WANTED.toNanos();
 
-  private static volatile long shortageNanos = NodeClock.monotonicNanos() - RECENT_NANOS;
+  private static final NodeRuntime.Local<AtomicLong> SHORTAGE_NANOS =
+      new NodeRuntime.Local<>(() -> new AtomicLong(NodeClock.monotonicNanos() - RECENT_NANOS));
 
   private final HeapBudget budget;
 
@@ -47,7 +50,11 @@ public final class DeliveryMemory {
 
   /** Whether messages have recently had to wait for memory. */
   public boolean isWanted() {
-    return isLow() && NodeClock.monotonicNanos() - shortageNanos < RECENT_NANOS;
+    if (!isLow()) {
+      return false;
+    }
+    long shortageNanos = SHORTAGE_NANOS.get().get(); // before the clock, as this may initialize it
+    return NodeClock.monotonicNanos() - shortageNanos < RECENT_NANOS;
   }
 
   /** How many messages of this size a channel may deliver in one batch; may be 0. */
@@ -56,7 +63,7 @@ public final class DeliveryMemory {
       return Integer.MAX_VALUE;
     }
     if (messageBytes > HeapBudget.BLOCK_BYTES || !budget.fits(0)) {
-      shortageNanos = NodeClock.monotonicNanos();
+      SHORTAGE_NANOS.get().set(NodeClock.monotonicNanos());
       budget.reportShortage();
       return 0;
     }

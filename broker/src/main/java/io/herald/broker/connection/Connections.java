@@ -7,7 +7,7 @@ import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.cluster.runtime.ClientMemory;
-import java.security.SecureRandom;
+import io.herald.cluster.runtime.NodeRuntime;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
@@ -18,7 +18,6 @@ import java.util.concurrent.atomic.AtomicLong;
 /** A node's open TCP connections, and the memory budget that they share with HTTP connections. */
 public final class Connections {
   private static final Duration POLL = Duration.ofMillis(20);
-  private static final SecureRandom SECRETS = new SecureRandom();
 
   private final Map<Long, ActorRef<ConnectionMessage>> open = new ConcurrentHashMap<>();
 
@@ -45,7 +44,7 @@ public final class Connections {
 
   /** Like {@link #nextId}, but unguessable. */
   static long nextSecretId() {
-    return SECRETS.nextLong() & Long.MAX_VALUE;
+    return NodeRuntime.current().secret() & Long.MAX_VALUE;
   }
 
   void add(long id, ActorRef<ConnectionMessage> connection) {

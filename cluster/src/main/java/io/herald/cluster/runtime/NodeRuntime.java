@@ -2,6 +2,7 @@ package io.herald.cluster.runtime;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -15,8 +16,8 @@ import java.util.function.Supplier;
 
 /**
  * The process-wide resources that a node uses besides Akka and the {@link NodeClock}: threads,
- * timers, a heap and singletons. The simulation installs a separate runtime for each simulated node
- * (decision 76). Thread-safe.
+ * timers, a heap, secrets and singletons. The simulation installs a separate runtime for each
+ * simulated node (decision 76). Thread-safe.
  */
 public class NodeRuntime {
   /** The size of a {@link #pool} that starts a thread whenever none is idle. */
@@ -62,6 +63,11 @@ public class NodeRuntime {
     return Runtime.getRuntime().maxMemory();
   }
 
+  /** An unguessable random number. Take all others from {@code ThreadLocalRandom}. */
+  public long secret() {
+    return Secrets.RANDOM.nextLong();
+  }
+
   /** Like {@link CompletableFuture#completeOnTimeout}, on this runtime's timer. */
   public final <T> CompletableFuture<T> completeAfter(
       Duration timeout, CompletableFuture<T> future, T value) {
@@ -100,6 +106,10 @@ public class NodeRuntime {
       last = new Value<>(runtime, value);
       return value;
     }
+  }
+
+  private static final class Secrets {
+    static final SecureRandom RANDOM = new SecureRandom();
   }
 
   private static final class Timer {

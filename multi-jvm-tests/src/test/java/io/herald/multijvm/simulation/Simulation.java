@@ -555,6 +555,11 @@ public final class Simulation {
       return heapBytes;
     }
 
+    @Override
+    public long secret() {
+      return random.nextLong();
+    }
+
     public boolean isAlive() {
       return isAlive;
     }

@@ -3,6 +3,7 @@ package io.herald.persistence.fencing;
 import akka.persistence.typed.EventAdapter;
 import akka.persistence.typed.EventSeq;
 import io.herald.cluster.leadership.LeaderEpoch;
+import io.herald.cluster.runtime.NodeRuntime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -44,8 +45,8 @@ public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
   static final int FIRST_WRITE = 8;
 
   private static final long UNSHARED = 0;
-  private static final AtomicLong GENERATIONS =
-      new AtomicLong(); // shared by all persistence IDs on this node
+  private static final NodeRuntime.Local<AtomicLong> GENERATIONS =
+      new NodeRuntime.Local<>(AtomicLong::new); // shared by all persistence IDs on this node
 
   private final BiFunction<S, E, S> apply;
   private long epoch = UNSHARED;
@@ -113,7 +114,7 @@ public final class FencedEvents<E, S> extends EventAdapter<Object, Object> {
 
   /** Called when recovery completes. Later writes count as coming from a new writer. */
   public void recovered() {
-    life = GENERATIONS.incrementAndGet();
+    life = GENERATIONS.get().incrementAndGet();
     hasWritten = false;
     newest = WriterStamp.NONE;
     lastSequenceNr = -1;
