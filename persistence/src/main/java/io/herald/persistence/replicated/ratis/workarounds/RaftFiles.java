@@ -303,7 +303,15 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       Path group, long durable, boolean isFromCatchUp, BiConsumer<Long, ByteBuffer> entries)
       throws IOException {
     long next = -1;
+    boolean isAfterOpen = false;
     for (Segment segment : withoutLeftovers(segments(group), durable)) {
+      if (isAfterOpen && segment.isOpen()) {
+        // Ratis cannot load two open segments. The rename of the first was lost, so the directory
+        // was not fsynced since, and no entry of the second was acknowledged.
+        Files.delete(segment.file());
+        continue;
+      }
+      isAfterOpen = segment.isOpen();
       if (next < 0 ? segment.first() > durable + 1 : segment.first() != next) {
         throw new DamagedException(group, Math.max(next, durable + 1));
       }

@@ -126,6 +126,14 @@ class RaftFilesTest {
   }
 
   @Test
+  void aRenameThatAPowerFailureHasUndoneLeavesOneOpenSegment() throws Exception {
+    segment("log_inprogress_0", 3);
+    Path unacknowledged = segment("log_inprogress_3", 1);
+    assertThat(read(1)).containsExactly(0L, 1L, 2L);
+    assertThat(unacknowledged).doesNotExist();
+  }
+
+  @Test
   void aFlippedBitInTheVoteIsRepaired() throws Exception {
     String intact = "#\nvotedFor=a\nterm=7\n";
     Path vote = Files.writeString(directory.resolve("raft-meta"), intact);
