@@ -35,7 +35,7 @@ public final class RaftNetwork {
     /**
      * Called once for each entry and leader that commits it.
      *
-     * @param proposal empty for Raft's own entries
+     * @param proposal empty for a configuration entry
      * @param configuration the members of which a majority has acknowledged the entry
      */
     default void onCommitted(

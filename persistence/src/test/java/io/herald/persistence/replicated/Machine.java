@@ -83,24 +83,13 @@ final class Machine implements AutoCloseable, Leadership.Listener {
 
   Machine(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax, long logBytes)
       throws IOException {
-    this(directory, self, members, changeBytesMax, logBytes, Duration.ofSeconds(3));
-  }
-
-  Machine(
-      Path directory,
-      Endpoint self,
-      List<Endpoint> members,
-      int changeBytesMax,
-      long logBytes,
-      Duration failureAfter)
-      throws IOException {
     this(
         directory,
         self,
         members,
         changeBytesMax,
         logBytes,
-        failureAfter,
+        Duration.ofSeconds(3),
         Duration.ZERO,
         Duration.ZERO,
         false,

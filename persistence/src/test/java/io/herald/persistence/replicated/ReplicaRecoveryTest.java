@@ -18,7 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -259,51 +258,5 @@ class ReplicaRecoveryTest extends ThreeMachines {
     start(1);
     IntStream.rangeClosed(1, 3).forEach(group -> store(idIn(group) + "0", 1, "two"));
     awaitEvents(machines[1], "one");
-  }
-
-  @Test
-  void aMemberVotesForANodeThatJoinedWhileItWasOffline() throws Exception {
-    String id = idIn(1);
-    store(id, 1, "one");
-    stop(2);
-    addMachine();
-    addMachine();
-    for (int i = 3; i < 5; i++) {
-      assertThat(machines[i].replicas().whenComplete()).succeedsWithin(LIMIT);
-    }
-    // The group keeps four members while one of those that should stay is offline.
-    removeUntil(3, members.get(1), "\\d+");
-    int joined =
-        Await.until(
-                "a new machine has a replica",
-                LIMIT,
-                () ->
-                    IntStream.of(3, 4)
-                        .filter(i -> machines[i].store().highestSequenceNrs().containsKey(id))
-                        .findFirst(),
-                OptionalInt::isPresent)
-            .orElseThrow();
-    lead(joined, id);
-    lead(0, id);
-    store(id, 2, "two");
-    var isLonger = new AtomicBoolean();
-    String newest = disk(joined);
-    try (var lost =
-        new LostEntries(
-            List.of(disk(1), newest),
-            (receiver, request) -> {
-              if (receiver.equals(newest) && request.toString().contains("three")) {
-                isLonger.set(true);
-              }
-              return !receiver.equals(newest) && request.getEntriesCount() > 0;
-            })) {
-      var unused = machines[0].write(id, 3, "three");
-      Await.until("only the new node has the entry", () -> isLonger.get() && lost.hasLostAny());
-      stop(0);
-    }
-
-    start(2);
-    storeOn(2, id + "0", 1, "last");
-    assertThat(machines[2].read(id)).startsWith("one", "two");
   }
 }

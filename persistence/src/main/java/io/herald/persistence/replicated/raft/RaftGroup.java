@@ -59,7 +59,9 @@ public interface RaftGroup {
 
   /**
    * Completes when this replica has applied everything that was committed before the call (Raft
-   * paper, section 8). Works on followers too. Fails after 10 s at the latest.
+   * paper, section 8). Works on followers too. Fails after 10 s at the latest. A leader that has
+   * been replaced without noticing it yet may still confirm a barrier, for itself and its
+   * followers.
    */
   CompletableFuture<Done> readBarrier();
 

@@ -22,8 +22,8 @@ public interface RaftLog {
   boolean isReadable(long fromIndex) throws IOException;
 
   /**
-   * Deletes the closed segments that end before an index, which must be durable in the store. The
-   * files are deleted in the background. Ignores an index that is not above that of an earlier
+   * Deletes the closed segments that end at or before an index, which must be durable in the store.
+   * The files are deleted in the background. Ignores an index that is not above that of an earlier
    * call.
    */
   void purge(long index) throws IOException;

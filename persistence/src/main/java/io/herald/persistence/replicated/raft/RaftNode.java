@@ -49,7 +49,8 @@ public interface RaftNode extends Closeable {
   /**
    * Asks a group's leader to change the members, unless they differ from {@code from} or another
    * change is in progress. New members catch up first. This node needs no replica. Waits for up to
-   * {@code Timeouts.RAFT_CALL}; the change continues even if this call fails.
+   * {@code Timeouts.RAFT_CALL}; the change continues even if this call fails. The leader must be
+   * one of the new members.
    */
   void changeMembers(UUID group, RaftMember leader, List<RaftMember> from, List<RaftMember> to)
       throws IOException;

@@ -1,6 +1,5 @@
 package io.herald.persistence.replicated.replica;
 
-
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.TaskThreads;
 import io.herald.config.Endpoint;
