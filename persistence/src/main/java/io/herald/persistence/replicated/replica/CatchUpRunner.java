@@ -110,12 +110,29 @@ public final class CatchUpRunner {
             group, leader, () -> !replica.isClosed() && group.leader().equals(leader.disk()));
     Snapshot snapshot = snapshotOf(remote);
     deleteObsolete(snapshot);
+    CatchUp catchUp = prepare(remote, snapshot);
+    catchUp.fetch(snapshot.ids());
+    Map<String, Long> lengths = replica.lengths();
+    store.syncAll();
+    replica.checkIsOpen();
+    if (!replica.isIntact()) {
+      throw new IOException("this node's disk failed during the catch-up");
+    }
+    var reached = new LogPosition(snapshot.term(), snapshot.index());
+    checkpoints.write(reached, lengths);
+    failures.set(0);
+    LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
+    return reached;
+  }
+
+  /** Creates the catch-up, and starts to report its progress. */
+  private CatchUp prepare(RemoteReplica remote, Snapshot snapshot) throws IOException {
     long kept = StoreCopy.originalBytes(store, snapshot.ids());
     if (failures.get() == 0) {
       LOG.info(
           "Raft group {} is catching up from {}: this node has {} of about {} KiB",
           group.number(),
-          leader.node(),
+          remote.member().node(),
           kept >> 10,
           snapshot.bytes() >> 10);
     }
@@ -132,18 +149,7 @@ public final class CatchUpRunner {
     copiedPercent =
         () -> (int) Math.min(COPIED_MAX, 100 * (kept + catchUp.originalBytes()) / total);
     fetchedBytes = catchUp::bytes;
-    catchUp.fetch(snapshot.ids());
-    Map<String, Long> lengths = replica.lengths();
-    store.syncAll();
-    replica.checkIsOpen();
-    if (!replica.isIntact()) {
-      throw new IOException("this node's disk failed during the catch-up");
-    }
-    var reached = new LogPosition(snapshot.term(), snapshot.index());
-    checkpoints.write(reached, lengths);
-    failures.set(0);
-    LOG.info("Raft group {} has caught up: fetched {} bytes", group.number(), catchUp.bytes());
-    return reached;
+    return catchUp;
   }
 
   /**
