@@ -23,7 +23,7 @@ import java.util.function.Function;
  * <pre>
  *  0  term     8  in which the changes were made; see {@link #apply}
  *  8  number   8  of the first change, counted since the proposing node started
- * 16  changes: length 4, then a store change or a cluster map; see {@link Lz4}
+ * 16  changes: length 4, then a store change, a cluster map or a no-op; see {@link Lz4}
  * </pre>
  *
  * <p>The changes are compressed together, so the leader does that once for all followers and for
@@ -34,6 +34,9 @@ public final class Proposal {
 
   /** The first byte of a cluster map change. The first byte of a store change is never negative. */
   private static final byte MAP = -1;
+
+  /** The only byte of a change that does nothing. */
+  private static final byte NO_OP = -2;
 
   private final long term;
   private final List<Change> changes;
@@ -109,6 +112,17 @@ public final class Proposal {
     return ByteBuffer.allocate(1 + json.length).put(MAP).put(json).flip();
   }
 
+  /** An entry that changes nothing, and that is not in a {@link ProposalQueue}. */
+  static Proposal noOp(long term) {
+    return unqueued(term, ByteBuffer.wrap(new byte[] {NO_OP}));
+  }
+
+  /** An entry with one change that is not in a {@link ProposalQueue}. */
+  static Proposal unqueued(long term, ByteBuffer change) {
+    return new Proposal(
+        term, List.of(new Change(Long.MAX_VALUE, change, 0, new CompletableFuture<>())));
+  }
+
   /**
    * Applies a Raft log entry, with the same result on every replica. To fence former leaders, an
    * entry has no effect unless Raft appended it in the term in which it was proposed. Another
@@ -136,7 +150,9 @@ public final class Proposal {
       Function<ByteBuffer, CompletableFuture<?>> store,
       Consumer<ClusterMap> maps) {
     byte kind = change.hasRemaining() ? change.get(0) : 0;
-    if (kind != MAP) {
+    if (kind == NO_OP) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    } else if (kind != MAP) {
       return store.apply(change);
     }
     try {

@@ -33,6 +33,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * submits the proposals of its {@link ProposalQueue} to the local Raft server. Thread-safe.
  */
 public final class ReplicaGroup {
+  private static final Duration BARRIER_LIMIT = Duration.ofSeconds(10);
   private static final int IN_SYNC_CHECKS = 10;
   private static final long IN_SYNC_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
@@ -254,9 +255,7 @@ public final class ReplicaGroup {
    *     when the term has ended
    */
   public CompletableFuture<Done> commit(long term, ClusterMap map) {
-    var change =
-        new Proposal.Change(Long.MAX_VALUE, Proposal.mapChange(map), 0, new CompletableFuture<>());
-    return commit(new Proposal(term, List.of(change)));
+    return commit(Proposal.unqueued(term, Proposal.mapChange(map)));
   }
 
   /** Makes all replicas start a new file of the Raft log, if this node leads. Does not block. */
@@ -268,9 +267,12 @@ public final class ReplicaGroup {
   }
 
   private CompletableFuture<Done> commit(Proposal unqueued) {
+    return submitLater(unqueued).handle((done, failure) -> Done.getInstance());
+  }
+
+  private CompletableFuture<Done> submitLater(Proposal unqueued) {
     return CompletableFuture.completedFuture(unqueued)
-        .thenComposeAsync(this::submit, proposer::executeUnlessShutDown)
-        .handle((done, failure) -> Done.getInstance());
+        .thenComposeAsync(this::submit, proposer::executeUnlessShutDown);
   }
 
   /** Whether this node leads, and no membership change is being committed. Does not block. */
@@ -434,8 +436,29 @@ public final class ReplicaGroup {
     }
   }
 
-  /** Completes when this node has applied everything that was committed before the call. */
+  /**
+   * Completes when this node has applied everything that was committed before the call, or fails
+   * within 10 s.
+   *
+   * <p>A leader commits an entry to prove that it has not been replaced, which {@link
+   * RaftGroup#readBarrier} does not do. A follower can rely on that method: a group with messages
+   * has at most four members, so the others cannot elect a leader without this follower and its
+   * leader.
+   */
   public CompletableFuture<Done> readBarrier() {
+    RaftState state = state();
+    if (state.isLeader()) {
+      CompletableFuture<Boolean> isCommitted =
+          submitLater(Proposal.noOp(state.term())).thenApply(done -> true);
+      return NodeRuntime.current()
+          .completeAfter(BARRIER_LIMIT, isCommitted, false)
+          .thenCompose(
+              inTime ->
+                  inTime
+                      ? CompletableFuture.completedFuture(Done.getInstance())
+                      : CompletableFuture.failedFuture(
+                          new IOException("Raft group " + number + " has no quorum")));
+    }
     try {
       return raft().readBarrier();
     } catch (IOException noReplica) {
