@@ -818,6 +818,7 @@ final class EventLog {
         return;
       }
       List<LogFile> dropped = filesWithin(deletedTo);
+      syncEventsAfter(deletedTo);
       // Store deletedTo before deleting the files. If none remain, it is the only record of the
       // highest sequence number.
       DeletionMark.write(context.storage(), directory, deletedTo);
@@ -830,6 +831,21 @@ final class EventLog {
       for (LogFile file : dropped) {
         discard(file);
         context.storage().delete(file.indexPath());
+      }
+    }
+  }
+
+  /**
+   * Fsyncs a replica's atomic write of which only the first events are being deleted. If a power
+   * failure kept the deletion but lost that write, the Raft log could not replay it, because its
+   * first sequence number would count as written.
+   */
+  private void syncEventsAfter(long deletedTo) throws IOException {
+    View now = view;
+    if (context.isReplicated() && deletedTo < now.highestSequenceNr() && !now.files().isEmpty()) {
+      LogFile newest = now.files().get(now.files().size() - 1);
+      if (!isSynced(newest, now.end())) {
+        notingDamage(() -> force(newest));
       }
     }
   }
