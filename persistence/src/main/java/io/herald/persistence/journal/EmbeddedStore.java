@@ -32,6 +32,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,6 +66,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   private final SnapshotFiles snapshots;
   private final DamagedLogs damaged;
   private final Map<String, LogSlot> slots = new ConcurrentHashMap<>();
+  private final Map<String, CompletableFuture<Done>> lastChanges = new ConcurrentHashMap<>();
   private final Optional<Replication> replication;
   private final long openedNanos = NodeClock.monotonicNanos();
   private final AtomicLong expectedLogs = new AtomicLong();
@@ -469,7 +471,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   CompletableFuture<Done> saveSnapshotHere(String persistenceId, LogRecord record, long timestamp) {
-    return async(
+    IoCallable<Done> save =
         () -> {
           try {
             snapshots.save(persistenceId, record, timestamp);
@@ -479,7 +481,26 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             monitor.failed("snapshot of " + persistenceId, e);
             throw e;
           }
-        });
+        };
+    return inOrder(persistenceId, () -> async(save));
+  }
+
+  /**
+   * Starts a snapshot, deletion or purge when the previous one of its log has ended. A replica that
+   * lags applies many changes at once, and the store's threads would reorder them. Writes do not
+   * wait for these fsyncs; their {@link LogSlot} orders them.
+   */
+  private CompletableFuture<Done> inOrder(
+      String persistenceId, Supplier<CompletableFuture<Done>> change) {
+    var ended = new CompletableFuture<Done>();
+    CompletableFuture<Done> before = lastChanges.put(persistenceId, ended);
+    return (before == null ? CompletableFuture.completedFuture(Done.getInstance()) : before)
+        .thenCompose(done -> change.get())
+        .whenComplete(
+            (done, failure) -> {
+              lastChanges.remove(persistenceId, ended);
+              ended.complete(Done.getInstance());
+            });
   }
 
   SnapshotFiles snapshots() {
@@ -495,11 +516,12 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   CompletableFuture<Done> deleteSnapshotsHere(
       String persistenceId, SnapshotSelectionCriteria which) {
-    return async(
+    IoCallable<Done> deletion =
         () -> {
           snapshots.delete(persistenceId, name -> name.matches(which));
           return Done.getInstance();
-        });
+        };
+    return inOrder(persistenceId, () -> async(deletion));
   }
 
   CompletableFuture<Done> deleteTo(String persistenceId, long sequenceNr) {
@@ -510,18 +532,18 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   CompletableFuture<Done> deleteToHere(String persistenceId, long sequenceNr) {
-    return forChange(persistenceId)
-        .thenApplyAsync(
-            events -> {
-              try {
-                events.deleteTo(sequenceNr);
-                return Done.getInstance();
-              } catch (IOException e) {
-                monitor.failed("deletion in " + events.directory(), e);
-                throw new CompletionException(e);
-              }
-            },
-            executor);
+    CompletableFuture<EventLog> written = forChange(persistenceId);
+    Function<EventLog, Done> deletion =
+        events -> {
+          try {
+            events.deleteTo(sequenceNr);
+            return Done.getInstance();
+          } catch (IOException e) {
+            monitor.failed("deletion in " + events.directory(), e);
+            throw new CompletionException(e);
+          }
+        };
+    return inOrder(persistenceId, () -> written.thenApplyAsync(deletion, executor));
   }
 
   @Override
@@ -560,15 +582,18 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   /** Removes all files of a persistence ID, even if they cannot be read. */
   private CompletableFuture<Done> removal(
       String persistenceId, LogSlot old, Consumer<EventLog> before) {
-    return (isUsable(old) ? old : slotFor(persistenceId))
-        .afterWrites()
-        .handleAsync(
-            (events, unreadable) -> {
-              Optional<EventLog> readable = Optional.ofNullable(events);
-              readable.ifPresent(before);
-              return remove(persistenceId, readable);
-            },
-            executor);
+    CompletableFuture<EventLog> written =
+        (isUsable(old) ? old : slotFor(persistenceId)).afterWrites();
+    return inOrder(
+        persistenceId,
+        () ->
+            written.handleAsync(
+                (events, unreadable) -> {
+                  Optional<EventLog> readable = Optional.ofNullable(events);
+                  readable.ifPresent(before);
+                  return remove(persistenceId, readable);
+                },
+                executor));
   }
 
   void discard(Path temporary) {
