@@ -123,7 +123,7 @@ record LogRecovery(
    */
   private void makeDurable(EventLog log, List<LogFile> files) throws IOException {
     boolean isForced = context.settings().durability() == Durability.POWER;
-    if (isForced && !files.isEmpty()) {
+    if ((isForced || context.isReplicated()) && !files.isEmpty()) {
       log.rewrite(files.get(files.size() - 1));
     }
     for (LogFile file : files.subList(Math.max(0, files.size() - 2), files.size())) {
