@@ -291,7 +291,7 @@ public record StartupDiskCheck(
    * Returns the index of the last Raft entry, or −1 if there is none.
    */
   private long check(Path group, Predicate<String> isMine) throws IOException {
-    if (raftFiles.hasNeverStarted(group)) {
+    if (hasNeverStarted(group)) {
       GroupDirectory.deleteAll(group);
     }
     Map<String, Long> lengths = new HashMap<>(AppliedState.read(group).lengths());
@@ -366,12 +366,24 @@ public record StartupDiskCheck(
     }
   }
 
+  /**
+   * Whether a replica's directory can be deleted. A new replica that has only copied the store has
+   * no entries yet, and a power failure can lose its configuration, but its leader counts on it.
+   */
+  private boolean hasNeverStarted(Path group) throws IOException {
+    try {
+      return raftFiles.hasNeverStarted(group) && AppliedState.read(group).index() < 0;
+    } catch (DamagedException mayHaveStarted) {
+      return false;
+    }
+  }
+
   /** Whether this node has no replicas on disk and is not about to bootstrap any. */
   private boolean hasNothing(DiskIdentity own) throws IOException {
     for (Path files : files(own)) {
       if (own.bootstraps()
           || FileStatus.exists(GroupDirectory.quarantine(files))
-          || (FileStatus.exists(files) && !raftFiles.hasNeverStarted(files))) {
+          || (FileStatus.exists(files) && !hasNeverStarted(files))) {
         return false;
       }
     }
