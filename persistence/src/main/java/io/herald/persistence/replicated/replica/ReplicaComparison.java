@@ -17,11 +17,9 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.util.ArrayDeque;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Queue;
-import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -184,15 +182,8 @@ public final class ReplicaComparison {
      * took.
      */
     void compare() throws IOException {
-      Map<String, Long> missing = missing();
-      if (!missing.isEmpty()) { // check again: the logs may just have been deleted
-        missing.keySet().retainAll(missing().keySet());
-      }
-      for (Map.Entry<String, Long> log : missing.entrySet()) {
-        long from = local.highest(log.getKey()) + 1;
-        LogChecksum theirs = remote.piece(log.getKey(), from, Long.MAX_VALUE, 0).sum();
-        confirm(difference(self(), log.getKey(), from, theirs, "missing"));
-        local.markIncomplete(log.getKey(), log.getValue());
+      for (String id : missing()) {
+        compareEnd(id);
       }
       for (String id : local.lengths().byId().keySet()) {
         for (long from = 1; from > 0; ) {
@@ -204,8 +195,37 @@ public final class ReplicaComparison {
       running.checkHasAll(groupCount);
     }
 
-    /** The logs that are longer on the other node, with their highest sequence numbers. */
-    private Map<String, Long> missing() throws IOException {
+    /**
+     * Reports a log that stays longer on the other node. That node may not have applied a purge
+     * yet, so it must first reach the Raft entry at which the local log was shorter.
+     */
+    private void compareEnd(String id) throws IOException {
+      for (int attempt = 1; ; attempt++) {
+        long from = local.highest(id) + 1;
+        long index = local.appliedTo(0);
+        Piece theirs =
+            RemoteReplica.withRetries(
+                () -> remote.piece(id, from, Long.MAX_VALUE, index),
+                TIMEOUT_NANOS,
+                BehindException.class::isInstance);
+        awaitApplied(theirs.index());
+        if (!isShorter(id, theirs.sum().highest())) {
+          return;
+        } else if (attempt == ATTEMPTS_MAX) {
+          confirm(difference(self(), id, from, theirs.sum(), "missing"));
+          local.markIncomplete(id, theirs.sum().highest());
+          return;
+        }
+      }
+    }
+
+    private boolean isShorter(String id, long theirHighest) {
+      long own = local.highest(id);
+      return own >= 0 && own < theirHighest; // own < 0: the local log is damaged
+    }
+
+    /** The logs that seem to be longer on the other node. */
+    private List<String> missing() throws IOException {
       // Retry, because the remote replica of a new group may not have started yet.
       Lengths theirs =
           RemoteReplica.withRetries(
@@ -213,15 +233,10 @@ public final class ReplicaComparison {
               TIMEOUT_NANOS,
               failure -> !(failure.getCause() instanceof ConnectException) && !hasSplit());
       awaitApplied(theirs.index());
-      Map<String, Long> missing = new TreeMap<>(theirs.byId());
-      missing
-          .entrySet()
-          .removeIf(
-              log -> {
-                long own = local.highest(log.getKey());
-                return own < 0 || own >= log.getValue(); // own < 0: the local log is damaged
-              });
-      return missing;
+      return theirs.byId().keySet().stream()
+          .filter(id -> isShorter(id, theirs.byId().get(id)))
+          .sorted()
+          .toList();
     }
 
     private void awaitApplied(long index) throws IOException {
