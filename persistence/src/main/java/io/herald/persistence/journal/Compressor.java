@@ -47,6 +47,7 @@ public final class Compressor implements Compression {
   private static final long REST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
   private static final long YIELD_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
+  private static final long BACKLOG_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
   private static final int FREE_BYTES_PER_WAITING_BYTE = 10;
 
   /** How many logs are compressed in parallel; the same as the default number of event loops. */
@@ -188,17 +189,18 @@ public final class Compressor implements Compression {
    * Blocks a bulk writer while more than {@code bytesMax} are waiting to be compressed. Returns
    * early if compression is failing or the store is closing.
    */
-  public synchronized void awaitBacklog(long bytesMax, Duration timeout)
-      throws InterruptedIOException {
+  public void awaitBacklog(long bytesMax, Duration timeout) throws InterruptedIOException {
     long deadline = NodeClock.monotonicNanos() + timeout.toNanos();
-    try {
-      while (pendingBytes > bytesMax && isPending() && deadline - NodeClock.monotonicNanos() > 0) {
-        TimeUnit.NANOSECONDS.timedWait(this, deadline - NodeClock.monotonicNanos());
+    while (hasBacklog(bytesMax) && deadline - NodeClock.monotonicNanos() > 0) {
+      NodeRuntime.current().pause(BACKLOG_POLL_NANOS);
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("interrupted while waiting for compression");
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted while waiting for compression");
     }
+  }
+
+  private synchronized boolean hasBacklog(long bytesMax) {
+    return pendingBytes > bytesMax && isPending();
   }
 
   private synchronized void wake() {
@@ -240,7 +242,6 @@ public final class Compressor implements Compression {
   /** The next task; null if none is due, in which case a timer is set for the next one. */
   private synchronized Runnable next(long burstNanos, long freeBytes) {
     isWorking = false;
-    notifyAll(); // wakes threads in awaitBacklog
     timer.cancel(false);
     long untilScan = needsScan ? store.scanDelayNanos() : Long.MAX_VALUE;
     if (isClosed) {
@@ -414,7 +415,6 @@ public final class Compressor implements Compression {
       isClosed = true;
       running = thread;
       timer.cancel(false);
-      notifyAll();
     }
     if (running != null) {
       CommitStage.stop(running);
