@@ -78,7 +78,11 @@ public final class TaskThreads implements Executor {
               task.run();
             }
           } catch (Throwable e) {
-            LOG.warn("A periodic task of {} has failed; retrying", name, e);
+            if (isShutDown()) { // what the task uses may have shut down too
+              LOG.debug("A periodic task of {} has failed during the shutdown", name, e);
+            } else {
+              LOG.warn("A periodic task of {} has failed; retrying", name, e);
+            }
           }
           repeat(pause, pause, task);
         };
