@@ -248,7 +248,11 @@ final class ModelReplica implements RaftGroup {
   @Override
   public Map<String, Long> commitIndexes() {
     Map<String, Long> known = new HashMap<>(commits);
-    known.keySet().removeIf(disk -> leading == null && configuration().member(disk).isEmpty());
+    Stream<String> listed =
+        leading == null
+            ? configuration().all().stream().map(RaftMember::disk)
+            : leading.followers().stream().map(Follower::disk);
+    known.keySet().retainAll(listed.toList());
     known.put(self.disk(), log.committed);
     return known;
   }
