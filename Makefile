@@ -14,7 +14,7 @@ ratis:
 
 # The deterministic simulation: a minute of new seeds, or for example JOBS='1:42 3:1000+600s'
 simulate:
-	./mvnw -q -Pall -pl multi-jvm-tests -am -Dtest='SimulationTest#new*' -Dsurefire.failIfNoSpecifiedTests=false \
+	./mvnw -q -Pall -pl multi-jvm-tests -am -Dtest='SimulationTest#new*,ReplicationSimulationTest#new*' -Dsurefire.failIfNoSpecifiedTests=false \
 	  -Dherald.test-output= -Dmodel.jobs='$(JOBS)' verify
 
 run:

@@ -17,6 +17,7 @@ import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.multijvm.simulation.Footprint;
+import io.herald.multijvm.simulation.Job;
 import io.herald.multijvm.simulation.OldCounters;
 import io.herald.multijvm.simulation.SimulatedDisk;
 import io.herald.multijvm.simulation.SimulatedNode;
@@ -261,18 +262,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
 
   /** Adds a line of a node's log to the trace. */
   void log(ILoggingEvent event) {
-    String line =
-        "%s %s %s: %s"
-            .formatted(
-                Host.running().name,
-                event.getLevel(),
-                event.getLoggerName().replaceAll(".*\\.", ""),
-                event.getFormattedMessage());
-    if (event.getThrowableProxy() != null) {
-      line += "\n" + ThrowableProxyUtil.asString(event.getThrowableProxy());
-      if (!SimulatedDisk.ERRORS.matcher(line).find()) {
-        stackTraces.add(line);
-      }
+    String line = Job.describe(event);
+    if (event.getThrowableProxy() != null && !SimulatedDisk.ERRORS.matcher(line).find()) {
+      stackTraces.add(line);
     }
     hasDamagedCursor |= hasDiskFailed && line.matches(".*Found damaged data: .*\\(cursor\\|.*");
     run.history.note(line);

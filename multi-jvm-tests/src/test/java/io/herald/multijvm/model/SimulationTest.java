@@ -1,13 +1,16 @@
 package io.herald.multijvm.model;
 
+import static io.herald.multijvm.simulation.SimulatorJvm.assertReached;
+import static io.herald.multijvm.simulation.SimulatorJvm.hashes;
+import static io.herald.multijvm.simulation.SimulatorJvm.output;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.simulation.Job;
 import io.herald.multijvm.simulation.SimulatorJvm;
 import io.herald.testkit.Volume;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -86,13 +89,10 @@ class SimulationTest {
   @Tag("long")
   @Tag("campaign")
   void newSeedsMatchTheModel() throws Exception {
-    String jobs = System.getProperty("model.jobs", "");
     long first = new Random().nextInt(1_000_000) * 1_000_000L + new Random().nextInt(200);
     long seconds = Long.getLong("model.seconds", Volume.of(60, 3600));
-    if (jobs.isEmpty()) {
-      jobs = "1:%d+%ds 3:%d+%ds".formatted(first, seconds * 2 / 3, first, seconds / 3);
-    }
-    String output = output(start(true, jobs.split(" ", -1)));
+    String jobs = "1:%d+%ds 3:%d+%ds".formatted(first, seconds * 2 / 3, first, seconds / 3);
+    String output = output(start(true, Job.requested("1|3", jobs)));
     System.out.println(output);
     if (Volume.isLong()) {
       assertReached(output, SITUATIONS);
@@ -100,28 +100,7 @@ class SimulationTest {
     }
   }
 
-  private static void assertReached(String output, List<String> situations) {
-    String reached = output.substring(output.lastIndexOf("situations: "));
-    assertThat(situations)
-        .as("the situations that never occurred")
-        .filteredOn(each -> !reached.matches("(?s).*(\\[|, )" + each + " [1-9].*"))
-        .isEmpty();
-  }
-
   private static ChildProcess start(boolean isLong, String... jobs) throws IOException {
     return SimulatorJvm.start(Simulator.class, isLong, jobs);
-  }
-
-  private static String output(ChildProcess simulator) {
-    int exitCode = simulator.awaitEnd(Duration.ofDays(1)); // it detects a hang by itself
-    String output = simulator.output();
-    assertThat(exitCode)
-        .withFailMessage(output.replaceAll("(?m)^(steps:|situations:|\\S+ hash) .*\\n", ""))
-        .isZero();
-    return output;
-  }
-
-  private static List<String> hashes(ChildProcess simulator) {
-    return output(simulator).lines().filter(line -> line.contains(" hash ")).toList();
   }
 }

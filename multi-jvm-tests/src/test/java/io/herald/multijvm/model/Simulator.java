@@ -1,12 +1,10 @@
 package io.herald.multijvm.model;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.UnsynchronizedAppenderBase;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.model.Driver.Failure;
 import io.herald.multijvm.simulation.Determinism;
+import io.herald.multijvm.simulation.Job;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.SimulatorJvm;
 import java.io.IOException;
@@ -16,19 +14,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Runs the model's scripts in the simulation, in a {@link SimulatorJvm}. The seed decides the
- * script, the nodes' limits and every delay. Each argument is a job:
- *
- * <pre>
- *   NODES:SEED          one seed, on 1 or 3 nodes
- *   NODES:SEED+COUNT    that many seeds
- *   NODES:SEED+Ns       as many seeds as fit in N seconds
- *   NODES:SEED=FILE     the scripts in a file, which empty lines separate
- * </pre>
+ * script, the nodes' limits and every delay. Each argument is a {@link Job} whose kind is the
+ * number of nodes, 1 or 3. {@code NODES:SEED=FILE} runs the scripts in a file, which empty lines
+ * separate.
  *
  * <p>It prints one line with the trace hash for each script, and in the end the situations that
  * have occurred. It shrinks the first failure and exits with 1.
@@ -37,48 +28,31 @@ final class Simulator {
   private static final long SHRINK_NANOS =
       TimeUnit.SECONDS.toNanos(Long.getLong("model.shrink-seconds", 60));
 
-  private static final boolean CONTINUES = Boolean.getBoolean("model.continue");
-
   private final Tally tally = new Tally();
   private final Tally situations = new Tally();
   private SimulatedDeployment deployment; // null between scripts
   private String blockedTasks; // at the end of the latest script
-  private long steps;
 
-  private record Result(Optional<Failure> failure, long hash, long events, long seconds) {}
+  private record Result(Optional<Failure> failure, Simulation simulation) {}
 
   private Simulator() {}
 
   public static void main(String[] jobs) throws Exception {
     Determinism.install();
     Simulator simulator = new Simulator();
-    simulator.captureLog();
+    Job.captureLog(simulator::log);
     boolean hasPassed = true;
-    for (int n = 0; n < jobs.length && (hasPassed || CONTINUES); n++) {
+    for (int n = 0; n < jobs.length && (hasPassed || Job.CONTINUES); n++) {
       hasPassed &= simulator.runJob(jobs[n]);
     }
     System.out.println("steps: " + simulator.tally + "\nsituations: " + simulator.situations);
     System.exit(hasPassed ? 0 : 1);
   }
 
-  private void captureLog() {
-    LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
-    context.reset();
-    var trace =
-        new UnsynchronizedAppenderBase<ILoggingEvent>() {
-          @Override
-          protected void append(ILoggingEvent event) {
-            if (deployment != null && Simulation.Host.running().isAlive()) {
-              deployment.log(event);
-            }
-          }
-        };
-    trace.start();
-    context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.WARN);
-    context
-        .getLogger("io.herald")
-        .setLevel(Level.toLevel(System.getProperty("model.log"), Level.INFO));
-    context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(trace);
+  private void log(ILoggingEvent event) {
+    if (deployment != null) {
+      deployment.log(event);
+    }
   }
 
   private boolean runJob(String job) throws Exception {
@@ -93,33 +67,17 @@ final class Simulator {
       }
       return true;
     }
-    String limit = words.length > 2 ? words[2] : "1";
-    long count = Long.parseLong(limit.replace("s", ""));
     String only = System.getProperty("model.features");
     Set<String> features = only == null ? Set.of() : Set.of(only.split(",", -1));
-    long began = System.nanoTime();
-    long before = steps;
-    boolean hasPassed = true;
-    long seconds = 0;
-    for (long n = 0; (hasPassed || CONTINUES) && (limit.endsWith("s") ? seconds : n) < count; n++) {
-      hasPassed &=
-          check(
-              store,
-              first + n,
-              Generator.script(first + n, store, features),
-              words[0] + ":" + (first + n));
-      seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began);
-    }
-    System.out.printf("%s ran %d steps in %d s%n", job, steps - before, seconds);
-    return hasPassed;
+    return Job.parse(job)
+        .run(
+            seed ->
+                check(store, seed, Generator.script(seed, store, features), words[0] + ":" + seed));
   }
 
   private boolean check(Store store, long seed, Script script, String job) throws Exception {
     Result result = run(store, seed, script);
-    steps += result.failure().map(Failure::steps).orElse(script.stepCount());
-    System.out.printf(
-        "%s hash %016x, %d events, %d simulated seconds%n",
-        job, result.hash(), result.events(), result.seconds());
+    Job.printHash(job, result.simulation());
     if (result.failure().isPresent()) {
       report(store, seed, script, job, result.failure().get());
     }
@@ -169,11 +127,7 @@ final class Simulator {
                 }
               });
       failure.ifPresent(each -> simulation.failures().forEach(each.finding()::addSuppressed));
-      return new Result(
-          failure,
-          simulation.hash(),
-          simulation.events(),
-          TimeUnit.NANOSECONDS.toSeconds(simulation.nanos()));
+      return new Result(failure, simulation);
     } catch (Exception broken) {
       throw new IllegalStateException("seed " + seed + " with\n" + script, broken);
     }

@@ -1,10 +1,13 @@
 package io.herald.multijvm.simulation;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.WorkDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.jar.Attributes;
@@ -49,6 +52,29 @@ public final class SimulatorJvm {
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
     command.addAll(List.of(arguments));
     return ChildProcess.start(command, WorkDirectory.newLog("simulation"));
+  }
+
+  /** Checks the last line of a simulator's output. */
+  public static void assertReached(String output, List<String> situations) {
+    String reached = output.substring(output.lastIndexOf("situations: "));
+    assertThat(situations)
+        .as("the situations that never occurred")
+        .filteredOn(each -> !reached.matches("(?s).*(\\[|, )" + each + " [1-9].*"))
+        .isEmpty();
+  }
+
+  /** Waits for a simulator, and fails with its output unless it has passed. */
+  public static String output(ChildProcess simulator) {
+    int exitCode = simulator.awaitEnd(Duration.ofDays(1)); // it detects a hang by itself
+    String output = simulator.output();
+    assertThat(exitCode)
+        .withFailMessage(output.replaceAll("(?m)^(steps:|situations:|\\S+ hash) .*\\n", ""))
+        .isZero();
+    return output;
+  }
+
+  public static List<String> hashes(ChildProcess simulator) {
+    return output(simulator).lines().filter(line -> line.contains(" hash ")).toList();
   }
 
   /** The jar has only a manifest, because the agent is on the class path. */

@@ -1,0 +1,60 @@
+package io.herald.multijvm.replication;
+
+import static io.herald.multijvm.simulation.SimulatorJvm.assertReached;
+import static io.herald.multijvm.simulation.SimulatorJvm.hashes;
+import static io.herald.multijvm.simulation.SimulatorJvm.output;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.simulation.Job;
+import io.herald.multijvm.simulation.SimulatorJvm;
+import io.herald.testkit.Volume;
+import java.io.IOException;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Runs the {@link ReplicationSimulator}, which needs its own JVM. */
+@HeraldOnly("is not written in Java")
+class ReplicationSimulationTest {
+  /** What the fixed seeds must reach. */
+  private static final List<String> SITUATIONS = List.of("SPLIT");
+
+  /** The order differs, so a seed cannot depend on those that ran before it. */
+  @Test
+  void aSeedGivesTheSameTraceInTwoJvms() throws Exception {
+    List<String> hashes = hashes(start(false, "replicas:1+4"));
+    assertThat(hashes).hasSize(4).doesNotHaveDuplicates();
+    if (!Volume.isReduced()) {
+      assertThat(hashes(start(false, "replicas:3+2", "replicas:1+2"))).hasSameElementsAs(hashes);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void fixedSeedsPass() throws Exception {
+    assertReached(output(start(true, "replicas:5+26")), SITUATIONS);
+  }
+
+  /** Runs its jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */
+  @Test
+  @Tag("long")
+  @Tag("campaign")
+  void newSeedsPass() throws Exception {
+    long first = new Random().nextInt(1_000_000) * 1_000_000L;
+    long seconds = Long.getLong("model.seconds", Volume.of(60, 3600));
+    String[] jobs =
+        Job.requested(ReplicationSimulator.KIND, "replicas:%d+%ds".formatted(first, seconds));
+    String output = output(start(true, jobs));
+    System.out.println(output);
+    if (Volume.isLong()) {
+      assertReached(output, SITUATIONS);
+    }
+  }
+
+  private static ChildProcess start(boolean isLong, String... jobs) throws IOException {
+    return SimulatorJvm.start(ReplicationSimulator.class, isLong, jobs);
+  }
+}

@@ -1,0 +1,204 @@
+package io.herald.multijvm.replication;
+
+import akka.Done;
+import io.herald.cluster.leadership.TransferDamper;
+import io.herald.cluster.runtime.Timeouts;
+import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.journal.DataDirectory;
+import io.herald.persistence.journal.EmbeddedStore;
+import io.herald.persistence.journal.SimulatedLogs;
+import io.herald.persistence.replicated.ReplicationService;
+import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.RaftGroup;
+import io.herald.persistence.replicated.raft.RaftListener;
+import io.herald.persistence.replicated.raft.RaftNode;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
+import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/** One process: a store and its replication, wired as {@code ReplicatedNodeStore} does. */
+final class StoreNode {
+  static final String RAFT = "raft";
+
+  final Host host;
+  final RaftNode raft;
+  private final Cluster cluster;
+  private final Machine machine;
+  private final ReplicaSettings settings;
+  ReplicationService service;
+  EmbeddedStore store;
+  Topics topics;
+  boolean hasStarted;
+
+  /** Delays the next proposal on its way to Raft, as if its thread were not scheduled. */
+  Runnable beforeProposal = () -> {};
+
+  /** Is told of each call to a proxy, and may replace its arguments. */
+  private interface Spy {
+    void onCall(String method, Object[] arguments);
+  }
+
+  StoreNode(Cluster cluster, Machine machine) {
+    this.cluster = cluster;
+    this.machine = machine;
+    this.host = cluster.simulation.new Host(machine.toString(), 64 << 20);
+    this.settings = cluster.settings(machine);
+    this.raft = spy(RaftNode.class, cluster.network.node(host, settings), this::onRaftCall);
+    host.after(0, this::start);
+  }
+
+  private void start() {
+    try {
+      machine.disk.mount(host, machine::kill);
+      service = new ReplicationService(settings, raft);
+      store =
+          SimulatedLogs.open(
+              DataDirectory.open(machine.disk.path()), service, host.pool("herald-store", 4));
+      topics = new Topics(cluster, this);
+      service.start(store);
+      store.compression().start(topics, Duration.ofSeconds(1));
+      service.observe(() -> cluster.reachableFrom(machine), TransferDamper.detached());
+      service.leadership().listen(topics);
+      service.allowJoining();
+      hasStarted = true;
+      var unused =
+          service
+              .whenComplete()
+              .exceptionally(
+                  failure -> exit(failure.getCause() == null ? failure : failure.getCause()));
+    } catch (IOException | RuntimeException failure) {
+      var unused = exit(failure);
+    }
+  }
+
+  private Done exit(Throwable failure) {
+    cluster.client.after(0, () -> cluster.onExit(machine, this, failure));
+    return Done.getInstance();
+  }
+
+  /** Shuts down as after SIGTERM. */
+  void stop() {
+    host.after(
+        0,
+        () -> {
+          var unused =
+              host.await(service.leadership().leave().toCompletableFuture(), Timeouts.LEAVING);
+          hasStarted = false;
+          try {
+            service.close();
+          } catch (IOException e) {
+            cluster.check(machine.isHarmed, "%s cannot stop: %s", machine, e);
+          }
+          store.close();
+          cluster.count("clean stop");
+          cluster.client.after(0, () -> cluster.onExit(machine, this, null));
+        });
+  }
+
+  /** Runs a task in this process, and waits. Fails with a TimeoutException after 90 s. */
+  <T> T call(Callable<T> task) throws Exception {
+    var result = new CompletableFuture<T>();
+    host.after(
+        0,
+        () -> {
+          try {
+            result.complete(task.call());
+          } catch (Exception failure) {
+            result.completeExceptionally(failure);
+          }
+        });
+    for (int n = 0; n < 90 && host.isAlive() && !result.isDone(); n++) {
+      var unused = cluster.client.await(result, Duration.ofSeconds(1));
+    }
+    try {
+      return result.get(0, TimeUnit.SECONDS);
+    } catch (ExecutionException failure) {
+      throw (Exception) failure.getCause();
+    }
+  }
+
+  /** Like {@link #call}, for a request that does not block. */
+  <T> T ask(Function<ReplicationService, CompletionStage<T>> request) throws Exception {
+    return call(() -> host.await(request.apply(service).toCompletableFuture()));
+  }
+
+  /** Calls what the HTTP API and the broker's monitors call. None of it may throw. */
+  void poll() {
+    Object[] unused = {
+      service.layout(),
+      service.replicaStatuses(),
+      service.unavailableReason(),
+      service.healthProblem(),
+      service.lagReason(),
+      service.cutOffReason(),
+      service.activeNodes(),
+      service.busyTimes(),
+      service.isDiskSlow(),
+      service.expectedClusterId(),
+      service.restoredMillis(),
+      service.copiedMillis(),
+      service.peerDisks().needed(),
+      service.peerArchives().exchange("", 0),
+      service.leadership().acceptsShards(),
+      service.peerDisks().failOverIf(machine.disk.freeBytes() < 64 << 10, 64 << 10)
+    };
+    if (service.restartReason().isPresent()) {
+      var unusedExit = exit(null);
+    }
+  }
+
+  @SuppressWarnings("unchecked") // the types are those of RaftNode's parameters
+  private void onRaftCall(String method, Object[] arguments) {
+    if (method.equals("start")) {
+      machine.member = (RaftMember) arguments[0];
+      arguments[2] = ((Function<UUID, RaftListener>) arguments[2]).andThen(this::spyOnGroup);
+    } else if (method.equals("changeMembers")) {
+      cluster.onChangeRequested(
+          machine,
+          (UUID) arguments[0],
+          (List<RaftMember>) arguments[2],
+          (List<RaftMember>) arguments[3]);
+    }
+  }
+
+  private RaftListener spyOnGroup(RaftListener listener) {
+    Spy proposals =
+        (method, arguments) -> {
+          if (method.equals("propose")) {
+            beforeProposal.run();
+          }
+        };
+    return spy(
+        RaftListener.class,
+        listener,
+        (method, arguments) -> {
+          if (method.equals("onOpen")) {
+            arguments[0] = spy(RaftGroup.class, (RaftGroup) arguments[0], proposals);
+          }
+        });
+  }
+
+  private static <T> T spy(Class<T> type, T target, Spy spy) {
+    InvocationHandler handler =
+        (proxy, method, arguments) -> {
+          spy.onCall(method.getName(), arguments);
+          try {
+            return method.invoke(target, arguments);
+          } catch (InvocationTargetException failure) {
+            throw failure.getCause();
+          }
+        };
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+  }
+}
