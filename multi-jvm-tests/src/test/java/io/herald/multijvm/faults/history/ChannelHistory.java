@@ -17,6 +17,12 @@ import java.util.stream.Collectors;
  * the same body and a new ID. Thread-safe.
  */
 public final class ChannelHistory {
+  /**
+   * How long a leader may keep delivering to a consumer that has left during a fault. Nodes compare
+   * their subscriptions every 5 s, and the fault can lose one comparison.
+   */
+  private static final long LOST_CONSUMER_MILLIS = 10_000;
+
   /** A request that makes some messages unfinished or finished. */
   private record Change(Call call, boolean isUnfinished, Function<Message, Effect> effect) {}
 
@@ -347,7 +353,10 @@ public final class ChannelHistory {
   boolean isOnlyConsumer(ConsumerSession session, long from, long to, Limits limits) {
     long since = from - limits.late().toMillis();
     for (ConsumerSession other : sessions) {
-      if (other != session && other.openedAt <= to && other.closedAt >= since) {
+      boolean mayLinger =
+          other.closedAt >= since - LOST_CONSUMER_MILLIS
+              && history.isUpset(other.closedAt, other.closedAt);
+      if (other != session && other.openedAt <= to && (other.closedAt >= since || mayLinger)) {
         return false;
       }
     }
