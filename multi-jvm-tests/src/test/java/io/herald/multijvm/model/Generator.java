@@ -276,7 +276,7 @@ final class Generator {
           new Feature(
               "disk-faults",
               35,
-              Store.SIMULATED::equals,
+              Store::isSimulated,
               "",
               List.of(
                   "{stall-disk millis={300|7000}|fail-disk millis={20|300|3000} percent={10|100}}",
@@ -284,7 +284,7 @@ final class Generator {
           new Feature(
               "failing-calls",
               35,
-              Store.SIMULATED::equals,
+              Store::isSimulated,
               "",
               List.of(
                   FAILING_CALLS + ";*",
@@ -312,7 +312,7 @@ final class Generator {
               Store.SIMULATED_CLUSTER::equals,
               "",
               List.of(
-                  "{transfer|transfer|isolate millis={500|3000|8000}|freeze millis={1000|6000}}")),
+                  "{transfer|transfer|isolate millis={500|3000|8000}|isolate links={in|out|one} millis={3000|8000}|freeze millis={1000|6000}}")),
           new Feature(
               "bad-links",
               40,
@@ -322,7 +322,7 @@ final class Generator {
           new Feature(
               "backups",
               15,
-              store -> store.isOnDisk() && store != Store.SIMULATED_CLUSTER,
+              Store::isOnDisk,
               "",
               List.of("{backup|backup;" + SUB + " poison=dead;restore}")),
           onDisk(
@@ -349,7 +349,7 @@ final class Generator {
           new Feature(
               "small-disk",
               15,
-              Set.of(Store.EMBEDDED, Store.REPLICATED, Store.SIMULATED)
+              Set.of(Store.EMBEDDED, Store.REPLICATED, Store.SIMULATED, Store.SIMULATED_CLUSTER)
                   ::contains, // replicas need space to move
               "{/topic/config a archive=false|/topic/config a archive=false|archive faults=down|};small-disk free={20|28}",
               List.of(FILL + ";{SUB T/C others=dead|||}")));
@@ -410,6 +410,9 @@ final class Generator {
   private final boolean spansMonths;
   private final List<String> templates = new ArrayList<>();
   private final Set<String> chosen = new HashSet<>();
+
+  /** The node whose disk has failed, and that the next fault hits too; -1 = none. */
+  private int failingNode = -1;
 
   private Generator(long seed, Store store) {
     this.spansMonths = store.isSimulated() && seed / 100 % 2 == 1;
@@ -550,6 +553,12 @@ final class Generator {
         step.matches("\\s*(after|wait|settle|age|downtime|old-).*")
             ? 0
             : random.nextInt(store.nodes);
+    if (step.startsWith("fail-disk")) {
+      failingNode = node;
+    } else if (failingNode >= 0 && NODE_FAULT.matcher(step).find()) {
+      node = failingNode;
+      failingNode = -1;
+    }
     return step.strip().replaceAll(" +", " ") + (node == 0 ? "" : " node=" + node);
   }
 

@@ -84,7 +84,7 @@ class GeneratorTest {
         new TreeSet<>(Generator.FEATURES.stream().map(Generator.Feature::name).toList());
     LongStream.range(1, 65)
         .forEach(seed -> missing.removeAll(Generator.features(seed, Store.SIMULATED)));
-    LongStream.range(1, 17)
+    LongStream.range(6, 13)
         .forEach(seed -> missing.removeAll(Generator.features(seed, Store.SIMULATED_CLUSTER)));
 
     assertThat(missing).containsOnly("membership", "private-archives");

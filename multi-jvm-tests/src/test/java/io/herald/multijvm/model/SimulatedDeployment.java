@@ -16,6 +16,7 @@ import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Limits;
+import io.herald.multijvm.raft.RaftNetwork;
 import io.herald.multijvm.simulation.Footprint;
 import io.herald.multijvm.simulation.Job;
 import io.herald.multijvm.simulation.OldCounters;
@@ -28,6 +29,7 @@ import io.herald.multijvm.simulation.StoreFiles;
 import io.herald.multijvm.simulation.World;
 import io.herald.persistence.journal.StoredText;
 import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.testkit.NsqConnection;
 import java.io.Closeable;
 import java.io.IOException;
@@ -44,6 +46,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
@@ -64,7 +67,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   /** How long the nodes may take to notice that a message between them was lost. */
   private static final long AFTERMATH_MILLIS = 15_000;
 
-  /** The longest pause between two checks for leftovers; each is four times the previous one. */
+  /** The pauses between the checks for leftovers; each is four times the previous one. */
+  private static final long CLEANUP_SECONDS_MIN = 16;
+
   private static final long CLEANUP_SECONDS_MAX = 1024;
 
   private static final Duration LONG_LEAP = Duration.ofHours(6);
@@ -87,7 +92,6 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private boolean hasDiskFailed; // since the node started
   private boolean hasDamagedCursor;
   private boolean isStarting;
-  private boolean failsAtStart; // whether the current disk fault outlasts the process
   private Tuning tuning;
   private Run run; // null until the script begins
 
@@ -100,6 +104,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     private final SimulatedDisk disk;
     private SimulatedNode process; // null while it is down
     private Footprint initial;
+    private boolean failsAtStart; // whether the current disk fault outlasts the process
 
     private Machine(int index, long bytes) {
       this.index = index;
@@ -219,7 +224,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     String crossing = "counters above 2 to the " + step.number("bits", 31);
     world.onStored =
         world.onStored.andThen(record -> situations.count(crossing, old.haveCrossedIn(record)));
-    world.raft.ifPresent(raft -> raft.startAtTerm((1L << 31) - 3)); // a term has only 32 bits
+    world.raft.ifPresent(raft -> raft.firstTerm((1L << 31) - 3)); // a term has only 32 bits
     simulation.leap(TimeUnit.MILLISECONDS.toNanos(old.boundary() - 300L * old.messages()));
   }
 
@@ -227,8 +232,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   void begin(Run begun) {
     run = begun;
     run.note("scale " + scale + ", " + tuning);
-    world.raft.ifPresent(raft -> raft.onElection = this::onElection);
-    world.raft.ifPresent(raft -> raft.onStaleLeader = this::onStaleLeader);
+    world.leaders.onMove = this::onMove;
+    world.leaders.onStaleLeader = this::onStaleLeader;
+    world.raft.ifPresent(raft -> raft.observe(new RaftEvents()));
     startAll();
     nodes.forEach(machine -> machine.initial = machine.process.footprint());
   }
@@ -237,15 +243,27 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     return millis() - TimeUnit.NANOSECONDS.toMillis(simulation.nanos() - nanos);
   }
 
-  private void onElection(long sinceNanos) {
+  private final class RaftEvents implements RaftNetwork.Observer {
+    @Override
+    public void onElected(UUID group, RaftMember leader, long term) {
+      occurred("election");
+    }
+
+    @Override
+    public void onViolation(UUID group, String what) {
+      run.fail(new Finding(Invariant.I1_KEPT, "Raft is unsafe: " + what));
+    }
+  }
+
+  private void onMove(long sinceNanos) {
     run.history.moved(millisAt(sinceNanos), millis() + LATE.toMillis());
     disturbedUntil = Math.max(disturbedUntil, millis() + AFTERMATH_MILLIS);
-    occurred("election");
   }
 
   private void onStaleLeader(long sinceNanos) {
     run.history.staleLeader(millisAt(sinceNanos), millis() + LATE.toMillis());
-    run.history.moved(millisAt(sinceNanos), millis() + LATE.toMillis());
+    onMove(sinceNanos);
+    situations.count("stale leader", true);
   }
 
   private void onStored(Object record) {
@@ -266,6 +284,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     if (event.getThrowableProxy() != null && !SimulatedDisk.ERRORS.matcher(line).find()) {
       stackTraces.add(line);
     }
+    situations.count("catch-up", line.contains("has caught up: fetched"));
+    situations.count("replica restart", line.contains("has stopped after a disk error"));
     hasDamagedCursor |= hasDiskFailed && line.matches(".*Found damaged data: .*\\(cursor\\|.*");
     run.history.note(line);
   }
@@ -309,7 +329,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     int millis = step.number("millis", 0);
     switch (step.verb()) {
       case "power-cut" -> cutPower(step.is("all") ? running() : List.of(machine));
-      case "transfer" -> world.raft.orElseThrow().transfer(step.number("node", 0));
+      case "transfer" -> world.leaders.transfer(1 + machine.index); // shard 0 has no topics
       case "stall-disk" -> {
         if (machine.isRunning()) {
           machine.disk.stall(TimeUnit.MILLISECONDS.toNanos(millis));
@@ -321,21 +341,30 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       case "old-counters" -> world.beforeStoring = UnaryOperator.identity();
       case "age" -> age(step.millis("for"));
       case "downtime" -> stayDown(step);
-      case "isolate" -> {
-        world.isolated.add(machine.index);
-        repairLater(step, () -> world.isolated.remove(machine.index));
-      }
+      case "isolate" -> repairLater(step, world.cut(linksOf(machine.index, step.text("links"))));
       default -> {
-        world.resetPercent = step.number("percent", 0);
-        world.delayMillis = step.number("delay", 0);
-        repairLater(
-            step,
-            () -> {
-              world.resetPercent = 0;
-              world.delayMillis = 0;
-            });
+        world.degrade(step.number("percent", 0), step.number("delay", 0));
+        repairLater(step, () -> world.degrade(0, 0));
       }
     }
+  }
+
+  /**
+   * All links of a node, or only those {@code in} or {@code out}, or the {@code one} to the next
+   * node.
+   */
+  private List<World.Cut> linksOf(int node, String which) {
+    List<World.Cut> cuts = new ArrayList<>();
+    for (int n = 1; n < (which.equals("one") ? 2 : nodes.size()); n++) {
+      int other = (node + n) % nodes.size();
+      if (!which.equals("in")) {
+        cuts.add(new World.Cut(node, other));
+      }
+      if (which.isEmpty() || which.equals("in")) {
+        cuts.add(new World.Cut(other, node));
+      }
+    }
+    return cuts;
   }
 
   /** Time leaps a few hours at once, and the nodes run for some seconds after each leap. */
@@ -420,7 +449,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     if (step.number("once", 0) > 0) {
       machine.disk.failOnly(step.number("once", 0));
     }
-    failsAtStart = step.is("start");
+    machine.failsAtStart = step.is("start");
     repairLater(step, machine.disk::repair);
   }
 
@@ -447,22 +476,24 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
 
   /** With {@code --durability=process}, only the process dies, because the model allows no loss. */
   private void cutPower(List<Machine> machines) {
-    boolean isEmbedded = world.raft.isEmpty();
     for (Machine machine : machines) {
       machine.stop(true);
-      if (!isEmbedded || !tuning.acknowledgesBeforeFsync()) {
+      world.raft.ifPresent(raft -> raft.powerOff(World.endpoint(machine.index)));
+      if (world.raft.isPresent() || !tuning.acknowledgesBeforeFsync()) {
         machine.disk.cutPower();
       }
     }
-    if (isEmbedded) {
-      endangerFinishes("power cut");
-    }
+    endangerFinishes("power cut");
   }
 
-  /** The FINs that are stored but not fsynced may now never become durable. */
+  /**
+   * The FINs that are stored but not fsynced may now never become durable, unless Raft has them.
+   */
   private void endangerFinishes(String how) {
-    run.topics.forEach(topic -> topic.cutPower(millis() - UNSYNCED_MILLIS));
-    disturb(how, UNSYNCED_MILLIS, 0);
+    if (world.raft.isEmpty()) {
+      run.topics.forEach(topic -> topic.cutPower(millis() - UNSYNCED_MILLIS));
+      disturb(how, UNSYNCED_MILLIS, 0);
+    }
   }
 
   @Override
@@ -513,20 +544,18 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   @Override
   void startAll() {
     List<Machine> down = nodes.stream().filter(each -> each.process == null).toList();
-    boolean mayExit = failsAtStart && !down.isEmpty();
     for (Machine machine : down) {
       hasDiskFailed = false;
       hasDamagedCursor = false;
-      if (!mayExit) {
+      if (!machine.failsAtStart) {
         machine.disk.repair();
       }
       isStarting = true;
       machine.process = new SimulatedNode(world, machine.index, machine.disk, tuning);
     }
-    if (mayExit) {
-      failsAtStart = false;
-      restartAfterExit(down.get(0));
-    }
+    List<Machine> mayExit = down.stream().filter(each -> each.failsAtStart).toList();
+    mayExit.forEach(each -> each.failsAtStart = false);
+    mayExit.forEach(this::restartAfterExit);
     for (Machine machine : nodes) {
       await("start", machine.process.started());
     }
@@ -571,6 +600,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   void restore(byte[] backup, Map<String, byte[]> objects) throws IOException {
     growDisks();
     bucket.objects().putAll(objects);
+    for (Machine machine : nodes.subList(1, nodes.size())) {
+      StoreFiles.wipe(machine.disk);
+    }
     StoreFiles.restore(nodes.get(0).disk, backup);
     startAll();
   }
@@ -591,8 +623,13 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   @Override
   void checkNothingIsLeft() {
     List<String> left = List.of();
-    for (long seconds = 16; seconds <= CLEANUP_SECONDS_MAX; seconds *= 4) {
-      clients.pause(TimeUnit.SECONDS.toNanos(seconds));
+    for (long seconds = CLEANUP_SECONDS_MIN; seconds <= CLEANUP_SECONDS_MAX; seconds *= 4) {
+      long leaped =
+          world.raft.isPresent() ? seconds - CLEANUP_SECONDS_MIN : 0; // heartbeats are slow
+      if (leaped > 0) {
+        simulation.leap(TimeUnit.SECONDS.toNanos(leaped));
+      }
+      clients.pause(TimeUnit.SECONDS.toNanos(seconds - leaped));
       left =
           nodes.stream()
               .flatMap(each -> each.process.footprint().growthSince(each.initial).stream())

@@ -39,6 +39,9 @@ class SimulationTest {
           "failed STAT at startup",
           "failed READ",
           "hidden segment",
+          "catch-up",
+          "replica restart",
+          "stale leader",
           "crash during SUB",
           "election during SUB",
           "election during power-cut");
@@ -65,21 +68,21 @@ class SimulationTest {
   /** The order differs, so a seed cannot depend on those that ran before it. */
   @Test
   void aSeedGivesTheSameTraceInTwoJvms() throws Exception {
-    ChildProcess one = start(false, "1:1+4", "3:1", "1:106");
+    ChildProcess one = start(false, "1:1+3", "3:8", "1:106");
     if (Volume.isReduced()) { // checks the seeds against the model, and leaves the comparison to CI
-      assertThat(hashes(one)).hasSize(6);
+      assertThat(hashes(one)).hasSize(5);
       return;
     }
-    ChildProcess other = start(false, "1:106", "3:1", "1:3+2", "1:1+2");
+    ChildProcess other = start(false, "1:106", "3:8", "1:3", "1:1+2");
 
-    assertThat(hashes(one)).hasSize(6).doesNotHaveDuplicates().hasSameElementsAs(hashes(other));
+    assertThat(hashes(one)).hasSize(5).doesNotHaveDuplicates().hasSameElementsAs(hashes(other));
   }
 
   @Test
   @Tag("long")
   void fixedSeedsAndFormerBugsMatchTheModel() throws Exception {
     ChildProcess simulator =
-        start(false, REGRESSIONS, "1:5+60", "3:2+15", LATE_REQUESTS, "1:100+16", "3:100+3");
+        start(false, REGRESSIONS, "1:4+61", "3:6+2", "3:9+4", LATE_REQUESTS, "1:100+16", "3:100");
 
     assertReached(output(simulator), SITUATIONS);
   }

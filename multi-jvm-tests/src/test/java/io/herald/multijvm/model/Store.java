@@ -9,7 +9,7 @@ enum Store {
   CASSANDRA(2),
   /** The embedded store in the simulation. */
   SIMULATED(1),
-  /** The replicated store in the simulation, with a model of Raft. */
+  /** The replicated store in the simulation, on a model of Ratis. */
   SIMULATED_CLUSTER(3);
 
   final int nodes;

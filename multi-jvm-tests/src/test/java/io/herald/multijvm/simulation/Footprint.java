@@ -49,6 +49,10 @@ public final class Footprint {
               "Locator.queues|ShardHost.(shards|unrouted)|Shards.gateways|Shards.led|TopicLoader.led",
               "Nodes.members|Nodes.serving|Replica.members",
               "ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
+              "Activity.leaders|NodeHealth.contacts|Latencies.roundTrips|LinkProbes.measurements",
+              "Controller.responding|Reports.(all|needed|usedBytes)|ReplicaRestarter.restarts",
+              "LocalReplicas.entriesAtStart|RaftBudget.listed|DiskIdentity.contactedBy.*",
+              "DiskMonitor.(committed|deletedBytes)|DiskPoll.reports|ClusterLayout.groups|Group.replicas",
               // What the last shutdown or the last search for disk space has found.
               "CleanMark.*",
               "DiskKeeper.candidates",
@@ -57,6 +61,10 @@ public final class Footprint {
               "file history/.*|MetricsHistory.writers.*|Sum.entries",
               "Discards.bursts.*|Discards.totals|Rejections.counters",
               "NodeArchive.suspects|Collector.reports",
+              "Checkpoints.termStarts|History.rounds.*|Measurement.samples",
+              "ProposalQueue.inFlight|Proposal.changes",
+              // Limited by keptLogBytes. The census checks what they contain.
+              "file raft/.*",
               // The indexes of objects that something other than this node has deleted.
               "IndexCache.ranges|budget cache|Pool.byOwner",
               // A publish limit outlives the route to its topic by an hour.

@@ -15,6 +15,7 @@ import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
 import akka.serialization.Serializers;
+import io.herald.apps.admin.StandaloneRecovery;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
@@ -22,11 +23,12 @@ import io.herald.broker.connection.TcpListener;
 import io.herald.broker.imports.ImportService;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.youzan.YouzanCommands;
-import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
@@ -41,10 +43,12 @@ import io.herald.lookup.announce.Listing;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
+import io.herald.multijvm.raft.RaftNetwork;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
+import io.herald.persistence.archive.ArchiveOwner;
 import io.herald.persistence.archive.SimulatedArchive;
 import io.herald.persistence.journal.Backup;
 import io.herald.persistence.journal.DataDirectory;
@@ -54,8 +58,11 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RestoreMark;
-import io.herald.persistence.replicated.SimulatedRaft;
+import io.herald.persistence.replicated.ReplicationService;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Proxy;
 import java.lang.reflect.RecordComponent;
@@ -70,14 +77,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
 
 /**
- * One run of a node: the real store, broker and HTTP routes on a simulated host, wired as {@code
- * io.herald.apps.Node} does. It has no gossip, lookups or HTTP server.
+ * One run of a node: the real store, replication, broker and HTTP routes on a simulated host, wired
+ * as {@code io.herald.apps.Node} does. It has no gossip, lookups, balancer or HTTP server.
  */
 public final class SimulatedNode {
   private static final NodeRuntime.Local<SimulatedNode[]> OF_HOST =
@@ -91,18 +101,24 @@ public final class SimulatedNode {
   /** The server's request timeout, and some more. */
   private static final Duration REQUEST_LIMIT = Duration.ofSeconds(70);
 
+  /**
+   * How long a node that has restarted gets no leaders. Scripts are too short for the real 30 s.
+   */
+  private static final Duration COOLDOWN = Duration.ofSeconds(2);
+
   public final Host host;
   final World world;
   final int index;
   final Address address;
   private final SimulatedDisk disk;
   private final Tuning tuning;
-  private final Optional<SimulatedRaft.Member> member;
   private final List<CompletableFuture<?>> requests = new ArrayList<>();
   private final CompletableFuture<Void> started;
   private SimulatedSockets sockets;
   private ActorSystem<Void> system;
   private EmbeddedStore store;
+  private Optional<ReplicationService> replicas = Optional.empty();
+  private TransferDamper damper; // null until a replicated node runs topics
   private LocalBroker broker;
   private TcpListener tcp;
   private HttpRuntime http;
@@ -110,7 +126,11 @@ public final class SimulatedNode {
 
   /** The sizes and timeouts that the seed chooses for all nodes, most of them tiny. */
   public record Tuning(
-      long heapBytes, int loops, Map<String, String> flags, Map<String, Object> akka) {
+      long heapBytes,
+      int loops,
+      long keptLogBytes,
+      Map<String, String> flags,
+      Map<String, Object> akka) {
     public static Tuning of(World world) {
       Simulation random = world.simulation;
       Map<String, Object> akka = new HashMap<>();
@@ -130,6 +150,11 @@ public final class SimulatedNode {
       akka.put("herald.remote.append-window-count", random.oneOf(2, 16_384));
       akka.put("herald.topic-idle-timeout", random.oneOf(100, 1000, 30_000) + "ms");
       akka.put("akka.actor.default-dispatcher.throughput", random.oneOf(1, 64));
+      long keptLogBytes = 0;
+      if (world.raft.isPresent()) {
+        akka.put(store + "sync-interval", "1m");
+        keptLogBytes = random.oneOf(4, 16, 64) << 10;
+      }
       Map<String, String> flags =
           Map.of(
               "store",
@@ -140,7 +165,8 @@ public final class SimulatedNode {
               Integer.toString((16 << 20) / world.scale),
               "broadcast-address",
               "node");
-      return new Tuning(random.oneOf(16, 128) * (1L << 20), random.oneOf(1, 2), flags, akka);
+      return new Tuning(
+          random.oneOf(16, 128) * (1L << 20), random.oneOf(1, 2), keptLogBytes, flags, akka);
     }
 
     /** The same with some flags changed. An empty value removes a flag. */
@@ -148,7 +174,7 @@ public final class SimulatedNode {
       Map<String, String> changed = new TreeMap<>(flags);
       changed.putAll(changes);
       changed.values().removeIf(String::isEmpty);
-      return new Tuning(heapBytes, loops, changed, akka);
+      return new Tuning(heapBytes, loops, keptLogBytes, changed, akka);
     }
 
     /** Whether a power cut may lose the messages of the last sync interval. */
@@ -163,9 +189,8 @@ public final class SimulatedNode {
     this.index = index;
     this.disk = disk;
     this.tuning = tuning;
-    this.address = new Address("akka", "herald", SimulatedRaft.endpoint(index).host(), 1);
+    this.address = new Address("akka", "herald", World.endpoint(index).host(), 1);
     this.host = world.simulation.new Host("node" + index, tuning.heapBytes());
-    this.member = world.raft.map(raft -> raft.new Member(index, host));
     this.started = CompletableFuture.runAsync(this::start, host.lane("main", 2));
   }
 
@@ -185,17 +210,20 @@ public final class SimulatedNode {
     sockets = new SimulatedSockets(host, tuning.loops());
     disk.mount(host, this::kill);
     DataDirectory data = DataDirectory.open(disk.path());
+    replicas = world.raft.map(network -> replication(network, settings));
     ActorSystemSetup setup =
         ActorSystemSetup.create(
             SimulatedAkka.setup(tuning.akka()),
-            member
+            replicas
                 .map(each -> new EmbeddedStoreSetup(data, each))
                 .orElseGet(() -> new EmbeddedStoreSetup(data)));
     NodeClock.resume(settings.node().clockFile(), line -> {});
     system = ActorSystem.create(Behaviors.empty(), "herald", setup);
     world.running.add(this);
     store = EmbeddedStore.of(system);
+    replicas.ifPresent(this::startReplication);
     SealedSegments.compress(store);
+    replicas.ifPresent(ReplicationService::allowJoining);
     try {
       broker =
           new LocalBroker(
@@ -209,14 +237,63 @@ public final class SimulatedNode {
     } catch (Exception unexpected) {
       throw new IllegalStateException(unexpected);
     }
-    if (member.isPresent()) {
-      RemoteWatch.useHeartbeats(system, this::reachable);
-      await(member.get().start(store));
+    if (replicas.isPresent()) {
+      RemoteWatch.useHeartbeats(system, () -> reachable().map(other -> other.address).toList());
+      listen(loaded);
+      await(replicas.get().whenComplete());
+      damper = new TransferDamper(broker::isLoading, this::areOthersSettled, host::nanos);
+      replicas.get().observe(this::reachableEndpoints, damper);
+      await(broker.findStoredTopics());
     } else {
       await(store.findMissing());
+      await(broker.findStoredTopics());
+      listen(loaded);
     }
-    await(broker.findStoredTopics());
-    listen(loaded);
+  }
+
+  private ReplicationService replication(RaftNetwork network, Settings settings) {
+    var replica =
+        new ReplicaSettings(
+            "herald",
+            World.endpoint(index),
+            "",
+            World.endpoint(index),
+            Stream.of(0, 1, 2).map(World::endpoint).toList(),
+            disk.path().resolve(StandaloneRecovery.RAFT_DIRECTORY),
+            settings.cluster().clusterFailureAfter(),
+            settings.cluster().replaceAfter(),
+            COOLDOWN,
+            false,
+            ReplicaSettings.CHANGE_BYTES_SAFE,
+            tuning.keptLogBytes(),
+            settings.store().catchUpRate(),
+            Optional.empty());
+    return new ReplicationService(replica, network.node(host, replica));
+  }
+
+  private void startReplication(ReplicationService service) {
+    system.classicSystem().registerOnTermination(() -> stopReplication(service));
+    try {
+      service.start(store);
+    } catch (IOException failure) {
+      throw new UncheckedIOException(failure);
+    }
+  }
+
+  private static void stopReplication(ReplicationService service) {
+    try {
+      service.close();
+    } catch (IOException failure) {
+      LoggerFactory.getLogger(SimulatedNode.class).warn("Raft did not stop cleanly", failure);
+    }
+  }
+
+  void transfer(int shard, Endpoint to) {
+    host.after(
+        0,
+        () -> {
+          var unused = replicas.orElseThrow().leadership().transfer(shard, to);
+        });
   }
 
   private <T> T await(CompletionStage<T> stage) {
@@ -257,6 +334,8 @@ public final class SimulatedNode {
 
   private BrokerStore brokerStore() {
     long restoredMillis = RestoreMark.millis(disk.path());
+    ArchiveOwner.CopyListener onCopy =
+        replicas.isPresent() ? replicas.get()::markCopied : ArchiveOwner.CopyListener.NONE;
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),
@@ -264,21 +343,34 @@ public final class SimulatedNode {
         PersistenceQuery.get(system)
             .getReadJournalFor(EmbeddedReadJournal.class, EmbeddedReadJournal.IDENTIFIER),
         DiskSpace.of(store),
-        member.<Leadership>map(each -> each).orElse(SoleLeader.INSTANCE),
-        member.map(each -> each),
-        () -> restoredMillis,
+        replicas
+            .map(each -> world.leaders.watch(this, each.leadership()))
+            .orElse(SoleLeader.INSTANCE),
+        replicas.map(each -> each),
+        () -> Math.max(restoredMillis, replicas.map(ReplicationService::restoredMillis).orElse(0L)),
         () ->
-            store.health().isHealthy()
-                ? member.flatMap(each -> each.unavailableReason(0))
-                : Optional.of(store.health().reason()),
-        Optional.of(SimulatedArchive.open(system, world.bucket)));
+            replicas
+                .flatMap(ReplicationService::healthProblem)
+                .or(
+                    () ->
+                        store.health().isHealthy()
+                            ? replicas.flatMap(ReplicationService::unavailableReason)
+                            : Optional.of(store.health().reason())),
+        Optional.of(SimulatedArchive.open(system, world.bucket, onCopy)));
   }
 
-  private List<Address> reachable() {
+  private Stream<SimulatedNode> reachable() {
     return world.running.stream()
-        .filter(other -> other != this && other.host.isRunning() && world.areConnected(this, other))
-        .map(other -> other.address)
-        .toList();
+        .filter(other -> other != this && other.host.isRunning())
+        .filter(other -> world.carries(this, other) && world.carries(other, this));
+  }
+
+  private Set<Endpoint> reachableEndpoints() {
+    return reachable().map(other -> World.endpoint(other.index)).collect(Collectors.toSet());
+  }
+
+  private boolean areOthersSettled() {
+    return reachable().allMatch(other -> other.damper != null && other.damper.isSettled());
   }
 
   private void listen(LoadedSettings loaded) {
@@ -313,8 +405,7 @@ public final class SimulatedNode {
             new Class<?>[] {NodeStatus.class},
             (proxy, method, arguments) ->
                 switch (method.getName()) {
-                  case "backup" ->
-                      new Backup(List.of(new LocalBackupPart(store, any -> true, () -> {})));
+                  case "backup" -> backup();
                   case "cluster" -> new ClusterResponse("herald", host.name, "", List.of());
                   case "store" -> (ImportService.Store) () -> Optional.of("simulated");
                   case "settingsInEffect" -> Optional.empty();
@@ -322,9 +413,17 @@ public final class SimulatedNode {
                 });
   }
 
+  private InputStream backup() {
+    replicas.ifPresent(ReplicationService::requireAdmitted);
+    return replicas.isPresent()
+        ? replicas.get().backup(Set.of())
+        : new Backup(List.of(new LocalBackupPart(store, any -> true, () -> {})));
+  }
+
   /** What the node uses now. It must have started. */
   public Footprint footprint() {
     List<Object> roots = new ArrayList<>(List.of(system, store, broker, tcp, http, routes));
+    replicas.ifPresent(roots::add);
     roots.addAll(Footprint.singletons(host));
     return new Footprint(host, disk.path(), roots);
   }
@@ -398,14 +497,13 @@ public final class SimulatedNode {
     return CompletableFuture.runAsync(
         () -> {
           await(tcp.unbind());
-          if (member.isPresent()) {
+          if (replicas.isPresent() && reachable().findAny().isPresent()) {
             await(broker.prepareHandOff());
             host.await(broker.handOff().toCompletableFuture(), Duration.ofSeconds(1));
           }
           routes = null;
           host.await(
               broker.drain(Duration.ofSeconds(1)).toCompletableFuture(), Duration.ofSeconds(5));
-          member.ifPresent(SimulatedRaft.Member::stop);
           system.terminate();
           await(system.getWhenTerminated());
         },
@@ -420,6 +518,7 @@ public final class SimulatedNode {
         sockets.reset();
       }
       disk.unmount();
+      world.leaders.onExit(this);
       host.kill();
     }
   }

@@ -40,6 +40,13 @@ public final class StoreFiles {
         .toList();
   }
 
+  /** Empties the data directory. */
+  public static void wipe(SimulatedDisk disk) throws IOException {
+    PrivateDirectory.delete(disk.path());
+    Files.createDirectory(disk.path());
+    disk.syncAll();
+  }
+
   /** Replaces all data with a backup. */
   public static void restore(SimulatedDisk disk, byte[] backup) throws IOException {
     PrivateDirectory.delete(disk.path());

@@ -35,12 +35,11 @@ public final class SimulatedArchive implements ObjectStore {
   }
 
   /** Opens the archive for the running host. */
-  public static SegmentArchive open(ClassicActorSystemProvider system, Bucket bucket) {
+  public static SegmentArchive open(
+      ClassicActorSystemProvider system, Bucket bucket, ArchiveOwner.CopyListener onCopy) {
     Duration timeout =
         system.classicSystem().settings().config().getDuration(ObjectArchive.TIMEOUT);
-    var owner =
-        ArchiveOwner.open(
-            EmbeddedStore.of(system).dataDirectory().path(), ArchiveOwner.CopyListener.NONE);
+    var owner = ArchiveOwner.open(EmbeddedStore.of(system).dataDirectory().path(), onCopy);
     return new ObjectArchive(
         system, "s3://bucket", new SimulatedArchive(bucket), timeout, HeapBudget.READS, 0, owner);
   }
