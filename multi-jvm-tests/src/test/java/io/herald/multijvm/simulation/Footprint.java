@@ -50,7 +50,7 @@ public final class Footprint {
               "Nodes.members|Nodes.serving|Replica.members",
               "ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
               "Activity.leaders|NodeHealth.contacts|Latencies.roundTrips|LinkProbes.measurements",
-              "Controller.responding|Reports.(all|needed|usedBytes)|ReplicaRestarter.restarts",
+              "Controller.(responding|warnings)|Reports.(all|needed|usedBytes)|ReplicaRestarter.restarts",
               "LocalReplicas.entriesAtStart|RaftBudget.listed|DiskIdentity.contactedBy.*",
               "DiskMonitor.(committed|deletedBytes)|DiskPoll.reports|ClusterLayout.groups|Group.replicas",
               // What the last shutdown or the last search for disk space has found.
