@@ -381,7 +381,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                     removal(id, old, EventLog::markReplaced)
                         .thenApplyAsync(done -> copied(id, filler), COPYING),
                     executor));
-    return renewed.opening();
+    return renewed
+        .opening()
+        .thenAccept(
+            copy -> {
+              if (copy.wasNeverWritten()) { // the other replica has purged it
+                retire(persistenceId, renewed);
+                context.compressor().changed(persistenceId);
+              }
+            });
   }
 
   private EventLog copied(String persistenceId, CopyTarget.Filler filler) {

@@ -186,6 +186,17 @@ final class EmbeddedStoreTest {
   }
 
   @Test
+  void nothingStaysInMemoryOfALogThatARepairFindsPurged() throws Exception {
+    try (RawStore store = open(Durability.PROCESS)) {
+      store.write("p", 1, new byte[1]).join();
+
+      store.store().replaceLog("p", target -> {}).join();
+
+      assertThat(store.store().logCount()).isZero();
+    }
+  }
+
+  @Test
   void nothingOfAPurgedIdStaysInMemory() throws Exception {
     try (RawStore store = open(Durability.PROCESS)) {
       store.write("kept", 1, new byte[1]).join();
