@@ -515,12 +515,28 @@ final class EventLog {
 
   private void forceName(LogFile file) throws IOException {
     context.storage().syncDirectory(directory);
+    forceDirectoryName();
+    file.markNameDurable();
+  }
+
+  private void forceDirectoryName() throws IOException {
     if (!directoryDurable) {
       LogDirectories.syncId(context.storage(), directory, persistenceId);
       context.journal().sync(journalVersion, context.storage(), directory.getParent());
       directoryDurable = true;
     }
-    file.markNameDurable();
+  }
+
+  /** Fsyncs the names of a deletion mark and a snapshot whose writes a crash has interrupted. */
+  void forceDirectories() throws IOException {
+    Path snapshots = context.data().snapshots().resolve(directory.getFileName());
+    if (FileStatus.exists(snapshots)) {
+      context.storage().syncDirectory(snapshots);
+    }
+    if (view.deletedTo() > 0) {
+      context.storage().syncDirectory(directory);
+      forceDirectoryName();
+    }
   }
 
   private synchronized List<LogFile> shortenedBefore(LogFile file) {
@@ -822,6 +838,7 @@ final class EventLog {
       // Store deletedTo before deleting the files. If none remain, it is the only record of the
       // highest sequence number.
       DeletionMark.write(context.storage(), directory, deletedTo);
+      forceDirectoryName(); // no file may be left whose fsync would do that
       synchronized (this) {
         files = without(files, dropped);
         View old = view;

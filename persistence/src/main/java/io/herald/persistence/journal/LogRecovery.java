@@ -132,6 +132,9 @@ record LogRecovery(
       }
       context.sync().written(log, file);
     }
+    if (context.isReplicated()) { // a catch-up takes the snapshots and deletions here for durable
+      log.forceDirectories();
+    }
   }
 
   private List<LogFile> files() throws IOException {

@@ -31,6 +31,9 @@ record Trash(
 
   /** Finishes the purges that a crash interrupted and empties the trash. */
   void empty() throws IOException {
+    // A later purge skips the directories that an interrupted one has removed without an fsync.
+    storage.syncDirectory(data.journal());
+    storage.syncDirectory(data.snapshots());
     for (Path entry : FileStatus.list(data.trash())) {
       Path intent = entry.resolve(INTENT);
       if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
@@ -65,9 +68,11 @@ record Trash(
   void remove(String name) throws IOException {
     List.copyOf(leftovers).stream().filter(leftovers::remove).forEach(this::discard);
     Path earlier = unfinished.get(name);
-    if (earlier != null && FileStatus.exists(earlier)) {
+    if (earlier != null) { // what it has removed may not be durable
       for (Path directory : List.of(earlier, data.trash(), data.journal(), data.snapshots())) {
-        storage.syncDirectory(directory);
+        if (FileStatus.exists(directory)) {
+          storage.syncDirectory(directory);
+        }
       }
       storage.deleteTree(earlier);
     }
