@@ -184,6 +184,10 @@ final class ModelLeader {
       ModelNode.complete(
           proposal, Done.getInstance(), failure == null ? null : new IOException(failure));
     } else if (position.index() == startIndex && ready.complete(startIndex)) {
+      if (staged.isEmpty()
+          && !replica.configuration().isChanging()) { // RatisInternals.dropFormerMembers
+        senders.keySet().retainAll(replica.configuration().current());
+      }
       replica.listener.onLeaderReady(term);
     }
   }

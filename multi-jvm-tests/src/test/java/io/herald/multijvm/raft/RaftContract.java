@@ -323,6 +323,8 @@ final class RaftContract implements Closeable {
     elect(b); // needs its vote
     assertThat(b.raft().configuration().all()).hasSameElementsAs(ids(a, b, c));
     assertThat(b.raft().configuration().index()).isEqualTo(2);
+    assertThat(b.group.followers()).extracting(Follower::disk).doesNotContain("d");
+    assertThat(b.group.commitIndexes()).doesNotContainKey("d");
   }
 
   public void aMemberVotesForACandidateThatJoinedWhileItWasOffline() throws Exception {

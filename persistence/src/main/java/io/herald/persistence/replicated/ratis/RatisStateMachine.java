@@ -186,6 +186,7 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
 
   @Override
   public void notifyLeaderReady() {
+    RatisInternals.dropFormerMembers(division);
     listener.onLeaderReady(division.getInfo().getCurrentTerm());
   }
 

@@ -2,7 +2,9 @@ package io.herald.persistence.replicated.ratis.workarounds;
 
 import java.io.IOException;
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
@@ -13,7 +15,9 @@ import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -120,6 +124,39 @@ public final class RatisInternals {
     Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread.getName().startsWith(own.getMemberId() + "-cacheEviction"))
         .forEach(Thread::interrupt);
+  }
+
+  /**
+   * Makes a new leader stop replicating to the members that its first entry has removed. Ratis does
+   * that only when it commits a joint configuration, which a new leader skips. Call this once that
+   * entry is committed.
+   */
+  public static void dropFormerMembers(Division own) {
+    // Usually there are none, and the thread that applies entries need not wait for the lock.
+    if (own.getCommitInfos().size() <= own.getRaftConf().getCurrentPeers().size()) {
+      return;
+    }
+    synchronized (own) { // as Ratis does for each change of the members
+      RaftConfiguration members = own.getRaftConf();
+      try {
+        if (((Optional<?>) call(call(own, "getRole"), "getLeaderState")).orElse(null)
+                instanceof LeaderState leader
+            && members.getPreviousPeers().isEmpty()
+            && !(Boolean) call(leader, "inStagingState")) {
+          Method update = leader.getClass().getDeclaredMethod("updateSenders", members.getClass());
+          update.setAccessible(true);
+          update.invoke(leader, members);
+        }
+      } catch (ReflectiveOperationException otherRatis) {
+        throw new LinkageError("the internals of the Ratis leader have changed", otherRatis);
+      }
+    }
+  }
+
+  private static Object call(Object target, String name) throws ReflectiveOperationException {
+    Method method = target.getClass().getDeclaredMethod(name);
+    method.setAccessible(true);
+    return method.invoke(target);
   }
 
   /** Asks a follower to start an election if its log reaches {@code last}. */
