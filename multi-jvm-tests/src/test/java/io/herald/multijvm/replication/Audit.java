@@ -112,7 +112,7 @@ record Audit(Cluster cluster) {
           "after %s, %s is damaged: %s",
           subject,
           id,
-          damaged);
+          store.repairReports());
     }
   }
 

@@ -7,6 +7,7 @@ import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.multijvm.raft.RaftNetwork;
+import io.herald.multijvm.replication.Faults.Harm;
 import io.herald.multijvm.replication.Ledger.Change;
 import io.herald.multijvm.replication.Ledger.Group;
 import io.herald.multijvm.replication.Ledger.Log;
@@ -93,20 +94,23 @@ final class Cluster {
   }
 
   /** Throws an AssertionError if a check fails. */
-  void run() throws Exception {
+  void run(long seed) throws Exception {
     growTo(simulation.oneOf(3, 3, 3, 3, 4, 5));
     tick();
     if (random.nextInt(4) == 0) {
-      faults.inject(false); // during the bootstrap
+      faults.inject(Harm.NONE, false); // during the bootstrap
     }
     settle(0);
-    for (int rounds = simulation.oneOf(1, 2); rounds > 0; rounds--) {
+    // Any few consecutive seeds have the dangerous rounds, however Herald's timing changes.
+    int rounds = seed % 3 == 0 ? 2 : 1;
+    for (int round = 0; round < rounds; round++) {
       Collections.rotate(machines, random.nextInt(machines.size()));
-      faults.inject(true);
-      settle(rounds == 1 ? 12 * SECOND : 0); // rebalancing begins after 10 s of calm
-      if (rounds > 1 && random.nextInt(4) == 0) {
+      Harm harm = Harm.values()[Math.floorMod(seed + 3L * round, Harm.values().length)];
+      faults.inject(harm, (seed + round) % 5 != 0);
+      settle(round == rounds - 1 ? 12 * SECOND : 0); // rebalancing begins after 10 s of calm
+      if (round < rounds - 1 && seed % 9 == 0) {
         operator.startOver();
-        faults.inject(false);
+        faults.inject(Harm.NONE, false);
         settle(0);
       }
     }
@@ -313,12 +317,20 @@ final class Cluster {
     check(
         event.getThrowableProxy() == null || SimulatedDisk.ERRORS.matcher(line).find(), "%s", line);
     check(!line.contains("has stopped replicating because"), "%s", line);
-    check(!line.contains("No node has an intact replica") || ledger.recoveries > 0, "%s", line);
     Moment moment = Moment.of(event.getMessage()).orElse(null);
-    check(moment != Moment.QUARANTINE || machine.isHarmed, "%s", line);
-    if (moment == Moment.DELETION && (Integer) event.getArgumentArray()[0] < ledger.groups.size()) {
-      Group group = ledger.groups.get((Integer) event.getArgumentArray()[0]);
-      check(!group.members.contains(machine.member), "%s, but it is a member", line);
+    if (line.contains("No node has an intact replica")) {
+      // A replica that lags also says this of a log that the others have already purged.
+      check(
+          ledger.recoveries > 0 || ledger.wasJustPurged((String) event.getArgumentArray()[0]),
+          "%s",
+          line);
+    } else if (moment == Moment.DELETION || (moment == Moment.QUARANTINE && !machine.isHarmed)) {
+      Object number = event.getArgumentArray()[0];
+      check(
+          ledger.groups.stream()
+              .noneMatch(it -> number.equals(it.number) && it.members.contains(machine.member)),
+          "%s, although it is a member",
+          line);
     }
     if (moment != null) {
       onMoment(moment, machine);

@@ -6,6 +6,7 @@ import io.herald.multijvm.simulation.SimulatedDisk;
 import io.herald.multijvm.simulation.SimulatedDisk.Call;
 import io.herald.multijvm.simulation.SimulatedDisk.Errno;
 import io.herald.multijvm.simulation.Simulation;
+import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -23,12 +23,24 @@ import java.util.stream.Stream;
 
 /**
  * Injects a random subset of the kinds of faults, at random times and at dangerous moments. Each
- * fault ends by itself. Until the cluster has converged again, either one disk loses data, or up to
- * two have errors, or there is one disaster that needs a recovery.
+ * fault ends by itself. A round also has at most one kind of {@link Harm}.
  */
 final class Faults {
   private static final long SECOND = Cluster.SECOND;
   private static final int NODES_MAX = 7;
+
+  /** What happens to the disks' data in a round. Herald promises to survive one at a time. */
+  enum Harm {
+    NONE,
+    /** Only one disk has them; see "Known gaps" in docs/reliability.md. */
+    DISK_ERRORS,
+    DISASTER,
+    CORRUPT_STORE,
+    CORRUPT_RAFT_LOG,
+    WIPED_DISK,
+    LOST_NODE,
+    ROLLED_BACK_DISK
+  }
 
   private record Kind(String name, Predicate<Machine> injection) {}
 
@@ -39,11 +51,13 @@ final class Faults {
   private final Simulation simulation;
   private final SplittableRandom random;
   private final List<Kind> kinds = new ArrayList<>();
-  private final List<Kind> losses = new ArrayList<>();
+
   private final List<List<Machine>> cuts = new ArrayList<>();
-  private final Set<Machine> failing = new HashSet<>();
+
   private final Set<Moment> targets = EnumSet.noneOf(Moment.class);
-  private boolean mayHarm;
+  private Harm harm = Harm.NONE;
+  private Machine failing; // null unless the round has DISK_ERRORS
+  private boolean aimsAtMove;
   private int shots; // how many more faults may be aimed
 
   Faults(Cluster cluster) {
@@ -62,16 +76,9 @@ final class Faults {
     always("bad network", machine -> degradeNetwork());
     kinds.add(new Kind("stop", this::stop));
     kinds.add(new Kind("late proposal", this::delayProposal));
-    kinds.add(new Kind("disk errors", this::failDisk));
-    kinds.add(new Kind("full disk", this::fillDisk));
+    kinds.add(new Kind("disk errors", any -> failDisk(failing)));
+    kinds.add(new Kind("full disk", any -> fillDisk(failing)));
     kinds.removeIf(kind -> random.nextBoolean() && !kind.name.equals("kill"));
-    losses.add(
-        new Kind(
-            "corrupt Raft log", machine -> corrupt(machine, StoreNode.RAFT, "log_.*|applied")));
-    losses.add(new Kind("corrupt store", machine -> corrupt(machine, "journal", ".*\\.log")));
-    losses.add(new Kind("wiped disk", this::wipe));
-    losses.add(new Kind("lost node", this::lose));
-    losses.add(new Kind("disaster", machine -> causeDisaster()));
     Stream.of(Moment.values()).filter(any -> random.nextBoolean()).forEach(targets::add);
   }
 
@@ -86,28 +93,49 @@ final class Faults {
   }
 
   /** Runs a round of faults and operator commands. Aimed faults continue afterward. */
-  void inject(boolean isHarmful) {
-    mayHarm = isHarmful;
-    shots = random.nextInt(8);
-    if (isHarmful && random.nextInt(8) == 0) {
+  void inject(Harm chosen, boolean changesNodes) {
+    harm = chosen;
+    if (harm == Harm.ROLLED_BACK_DISK) {
       rollBack(cluster.any(cluster.machines));
     }
-    if (isHarmful && random.nextInt(3) > 0) {
+    shots = random.nextInt(8);
+    aimsAtMove = true;
+    Machine old = cluster.any(cluster.machines);
+    if (changesNodes) {
       cluster.growTo(Math.min(NODES_MAX, cluster.machines.size() + simulation.oneOf(1, 1, 1, 2)));
     }
+    if (harm == Harm.DISK_ERRORS) {
+      failing = random.nextInt(5) == 0 ? cluster.any(cluster.machines) : old;
+      failing.isHarmed = true;
+    }
     int steps = random.nextInt(3, 14);
-    int loss = random.nextInt(2 * steps);
+    int harmful = random.nextInt(steps);
     for (int step = 0; step < steps; step++) {
       cluster.pass(random.nextLong(3 * SECOND));
       Machine machine = cluster.any(cluster.machines);
-      if (step == loss && mayHarm && failing.isEmpty()) {
-        mayHarm = !apply(cluster.any(losses), machine);
+      if (step == harmful && harm != Harm.NONE) {
+        var unused =
+            apply(new Kind(harm.name(), this::doHarm), random.nextInt(5) == 0 ? machine : old);
       } else if (random.nextInt(3) == 0) {
-        cluster.operator.act(machine, isHarmful);
+        cluster.operator.act(machine, changesNodes);
       } else {
         var unused = apply(cluster.any(kinds), machine);
       }
     }
+  }
+
+  private boolean doHarm(Machine machine) {
+    return switch (harm) {
+      case NONE, ROLLED_BACK_DISK -> true;
+      case DISK_ERRORS -> failDisk(failing);
+      case DISASTER -> causeDisaster();
+      case CORRUPT_STORE ->
+          corrupt(machine, random.nextInt(5) == 0 ? "snapshots" : "journal", ".*\\.(log|snap)")
+              && readWhileAlone(machine);
+      case CORRUPT_RAFT_LOG -> corrupt(machine, StoreNode.RAFT, "log_.*|applied");
+      case WIPED_DISK -> wipe(machine);
+      case LOST_NODE -> lose(machine);
+    };
   }
 
   private boolean apply(Kind kind, Machine machine) {
@@ -139,32 +167,35 @@ final class Faults {
   /** Disables a member of a group that is about to move, and delays the new member until then. */
   void onMove(Group group, Endpoint target) {
     cluster.count("move");
-    if (shots > 0 && random.nextInt(3) == 0) {
-      shots--;
+    if (aimsAtMove
+        && KeySpace.hasMessages(group.number)
+        && (harm == Harm.DISK_ERRORS || random.nextInt(8) == 0)) {
       List<RaftMember> staying =
           group.members.stream()
               .filter(each -> cluster.ledger.assignment.of(group.number).contains(each.node()))
               .toList();
       staying.stream()
+          .flatMap(each -> cluster.machine(each).stream())
+          .filter(machine -> failing == null || machine == failing)
           .findFirst()
-          .flatMap(cluster::machine)
-          .ifPresent(machine -> cluster.client.after(0, () -> disable(machine, target)));
+          .ifPresent(machine -> disable(machine, target));
     }
   }
 
   private void disable(Machine machine, Endpoint target) {
     cluster.note("FAULT disables %s during a move to %s", machine, target);
     cluster.count("fault at a move");
-    if (random.nextInt(4) > 0 && mayFail(machine)) {
+    aimsAtMove = false;
+    if (machine == failing) {
       machine.disk.fail(EnumSet.of(Call.WRITE, Call.FSYNC), Errno.EIO, 100, false);
       undo(15 * SECOND, machine.disk::repair);
     } else {
-      machine.kill();
       machine.downUntil = cluster.now() + lasting(12 * SECOND);
+      cluster.client.after(0, machine::kill);
     }
     cluster.machines.stream()
         .filter(it -> it.address.equals(target))
-        .forEach(it -> freeze(it, 6 * SECOND));
+        .forEach(it -> cluster.client.after(0, () -> freeze(it, 6 * SECOND)));
   }
 
   boolean isActive() {
@@ -173,7 +204,8 @@ final class Faults {
 
   void onConverged() {
     shots = 0;
-    failing.clear();
+    failing = null;
+    aimsAtMove = false;
     cluster.machines.forEach(machine -> machine.disk.crashAt(0));
   }
 
@@ -284,16 +316,22 @@ final class Faults {
     undo(duration(), () -> disk.slow(0));
   }
 
-  private boolean mayFail(Machine machine) {
-    if (mayHarm && failing.size() < 2) {
-      failing.add(machine);
-      machine.isHarmed = true;
+  /** Lets a node find its damage while no other node can repair it. */
+  private boolean readWhileAlone(Machine machine) {
+    if (machine.isRunning()) {
+      for (Machine other : cluster.machines) {
+        if (other != machine) {
+          other.kill();
+          other.downUntil = cluster.now() + lasting(6 * SECOND);
+        }
+      }
+      cluster.ledger.logs.forEach(machine.node.topics::read);
     }
-    return mayHarm && failing.contains(machine);
+    return true;
   }
 
   private boolean failDisk(Machine machine) {
-    if (!mayFail(machine)) {
+    if (machine == null) {
       return false;
     }
     Set<Call> calls = EnumSet.of(cluster.any(List.of(Call.values())));
@@ -309,10 +347,10 @@ final class Faults {
   }
 
   private boolean fillDisk(Machine machine) {
-    SimulatedDisk disk = machine.disk;
-    if (!mayFail(machine)) {
+    if (machine == null) {
       return false;
     }
+    SimulatedDisk disk = machine.disk;
     disk.leaveFree(random.nextInt(20_000));
     undo(duration(), () -> disk.leaveFree(Cluster.DISK_BYTES));
     return true;
@@ -339,7 +377,7 @@ final class Faults {
     } catch (IOException unexpected) {
       throw new UncheckedIOException(unexpected);
     }
-    undo(random.nextInt(2) * duration(), () -> kill(machine));
+    undo(simulation.oneOf(0, 8, 8, 20) * SECOND, () -> kill(machine));
     return true;
   }
 
@@ -348,14 +386,11 @@ final class Faults {
     SimulatedDisk old = machine.disk.copy();
     cluster.pass(8 * SECOND);
     cluster.note("FAULT rolls back the disk of %s", machine);
-    cluster.count("rolled-back disk");
-    int aimed = shots;
-    shots = 0;
+
     machine.replaceDisk(old);
     machine.isHarmed = true;
-    mayHarm = false;
+
     cluster.pass(2 * SECOND);
-    shots = aimed;
   }
 
   private boolean wipe(Machine machine) {

@@ -42,7 +42,7 @@ final class Operator {
   boolean mayRecover;
 
   private final Cluster cluster;
-  private final List<Machine> lost = new ArrayList<>(); // and not removed yet
+  private final List<Machine> lost = new ArrayList<>(); // and still registered
   private final List<Machine> banned = new ArrayList<>();
   private final Set<Machine> removing = new HashSet<>();
   private int commands; // in progress
@@ -223,8 +223,9 @@ final class Operator {
     if (disk.equals(machine.member)) {
       cluster.note("%s is shut down", machine);
       machine.kill();
-      cluster.machines.remove(machine);
-      lost.remove(machine);
+      if (cluster.machines.remove(machine)) {
+        lost.add(machine); // a recovery asks for it until the cluster has forgotten it
+      }
     }
   }
 

@@ -53,7 +53,10 @@ final class ReplicationSimulator {
             () -> {
               cluster = new Cluster(simulation, situations);
               try {
-                cluster.run();
+                cluster.run(seed);
+                if (System.getProperty("model.log") != null) {
+                  System.out.println("log: " + writeLog(job, simulation));
+                }
                 return true;
               } catch (Exception | AssertionError failure) {
                 report(job, simulation, failure);
@@ -68,8 +71,7 @@ final class ReplicationSimulator {
 
   private void report(String job, Simulation simulation, Throwable failure) throws IOException {
     List<String> log = cluster.log;
-    Path file = WorkDirectory.newLog(job.replace(':', '-'));
-    Files.writeString(file, String.join("\n", log) + "\n" + simulation.blockedTasks());
+
     log.subList(Math.max(0, log.size() - TAIL_LINES), log.size()).forEach(System.out::println);
     simulation.failures().forEach(thrown -> thrown.printStackTrace(System.out));
     if (!(failure instanceof AssertionError)) {
@@ -77,6 +79,11 @@ final class ReplicationSimulator {
     }
     System.out.printf(
         "FAILED %s: %s%nlog and blocked tasks: %s%nreplay: make simulate JOBS=%s%n",
-        job, failure.getMessage(), file, job);
+        job, failure.getMessage(), writeLog(job, simulation), job);
+  }
+
+  private Path writeLog(String job, Simulation simulation) throws IOException {
+    String text = String.join("\n", cluster.log) + "\n" + simulation.blockedTasks();
+    return Files.writeString(WorkDirectory.newLog(job.replace(':', '-')), text);
   }
 }

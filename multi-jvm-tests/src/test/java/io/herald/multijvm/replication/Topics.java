@@ -80,6 +80,19 @@ final class Topics implements Leadership.Listener, Compressor.Policy {
     }
   }
 
+  /** Reads the local replica of a log, which finds any damage. */
+  void read(Log log) {
+    node.host.after(
+        0,
+        () -> {
+          try {
+            var unused = SimulatedLogs.read(node.store, log.id);
+          } catch (IOException damaged) {
+            cluster.count("read of a damaged log");
+          }
+        });
+  }
+
   private final class Writer {
     final Log log;
     final int shard;
@@ -138,8 +151,9 @@ final class Topics implements Leadership.Listener, Compressor.Policy {
       } else if (dice < 20 && events.getOrDefault(highest, 0L) > snapshot) { // one state per event
         snapshot = serial;
         bytes = SimulatedLogs.saveSnapshot(log.id, highest, serial);
-      } else if (dice < 35 && !reads(log.id)) {
-        deletedTo = random.nextLong(deletedTo, highest + 1);
+      } else if (dice < 35 && !reads(log.id)) { // only what the snapshot covers
+        long covered = events.values().stream().filter(each -> each < content.snapshot()).count();
+        deletedTo += random.nextLong(covered + 1);
         events.headMap(deletedTo, true).clear();
         bytes = SimulatedLogs.deleteEvents(log.id, deletedTo);
       } else {
