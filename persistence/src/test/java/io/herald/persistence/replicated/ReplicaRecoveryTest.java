@@ -16,7 +16,6 @@ import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -83,7 +82,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     startAndStall(2);
     stop(0);
     crash(2);
-    FileTime written = Files.getLastModifiedTime(kept);
+    Path original = Files.createLink(directory.resolve("original"), kept);
     stop(1);
     start(1);
     start(2);
@@ -91,7 +90,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     storeOn(2, MISSED, MISSED_EVENTS + 1, "last");
     assertThat(machines[2].read(MISSED)).hasSize(MISSED_EVENTS + 1);
     assertThat(machines[2].read(ID)).containsExactly("one");
-    assertThat(Files.getLastModifiedTime(kept)).isEqualTo(written);
+    assertThat(Files.isSameFile(kept, original)).as("the log was not replaced").isTrue();
   }
 
   @Test

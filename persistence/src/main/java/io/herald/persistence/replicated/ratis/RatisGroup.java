@@ -63,9 +63,14 @@ final class RatisGroup implements RaftGroup {
   @Override
   public RaftState state() {
     DivisionInfo info = division.getInfo();
-    if (info.getCurrentRole() == null) { // Ratis assigns a role once it has opened the log
+    try {
+      return info.getCurrentRole() == null ? RaftState.LOADING : state(info);
+    } catch (IllegalStateException uninitialized) { // a request can assign a role during the start
       return RaftState.LOADING;
     }
+  }
+
+  private RaftState state(DivisionInfo info) {
     RaftState state;
     do {
       long term = info.getCurrentTerm();
