@@ -3,6 +3,7 @@ package io.herald.persistence.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Position;
 import io.herald.persistence.replicated.disk.Detachment;
@@ -17,10 +18,12 @@ import io.herald.testkit.LiveFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -55,18 +58,25 @@ class ReplicaRecoveryTest extends ThreeMachines {
    * Stops a machine whose disk has stalled, and restores its files to their state before the stall.
    */
   private void crash(int machine) throws Exception {
-    copy("node" + machine, "crashed");
-    // The copy is not atomic, so these files could be ahead of their logs, which no crash can
-    // cause.
-    for (Path progress :
-        LiveFiles.below(directory.resolve("crashed"))
-            .filter(file -> file.endsWith("progress"))
-            .toList()) {
-      Files.delete(progress);
-    }
+    Path live = directory.resolve("node" + machine);
+    Await.until(
+        "no file has changed during the copy", // the other groups still run
+        () -> {
+          Map<Path, Long> before = versions(live);
+          PrivateDirectory.delete(directory.resolve("crashed"));
+          copy("node" + machine, "crashed");
+          return versions(live).equals(before);
+        });
     stop(machine);
     delete("node" + machine);
     Files.move(directory.resolve("crashed"), directory.resolve("node" + machine));
+  }
+
+  private static Map<Path, Long> versions(Path directory) {
+    return LiveFiles.below(directory)
+        .collect(
+            Collectors.toMap(
+                file -> file, file -> file.toFile().lastModified() + file.toFile().length()));
   }
 
   @Test
