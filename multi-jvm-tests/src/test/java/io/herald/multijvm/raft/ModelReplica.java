@@ -664,7 +664,14 @@ final class ModelReplica implements RaftGroup {
         () ->
             lock.call(
                 () -> {
+                  boolean isStale = // RatisInternals.withoutStaleMembers
+                      configuration().index() > members.index()
+                          && log != null
+                          && log.lastEntry().orElse(LogPosition.NONE).term() >= itsTerm;
                   Reply reply = catchUp(sender, itsTerm, first, members);
+                  if (isStale) {
+                    return reply;
+                  }
                   boolean isKnown = members.equals(configuration());
                   configurations.tailMap(members.index(), true).clear();
                   configure(members);

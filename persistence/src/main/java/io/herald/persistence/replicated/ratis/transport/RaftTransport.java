@@ -473,7 +473,8 @@ public final class RaftTransport
 
   private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
-    return incoming.inOrder(own, () -> server.installSnapshot(request));
+    return incoming.inOrder(
+        own, () -> server.installSnapshot(RatisInternals.withoutStaleMembers(own, request)));
   }
 
   private StartLeaderElectionReplyProto stand(StartLeaderElectionRequestProto request)

@@ -96,6 +96,22 @@ public final class RatisInternals {
   }
 
   /**
+   * Removes the configuration from a request to catch up if a later one has overtaken it. Ratis
+   * would return to the old members, and the leader never sends the later entry again.
+   */
+  public static InstallSnapshotRequestProto withoutStaleMembers(
+      Division own, InstallSnapshotRequestProto request) {
+    long index = own.getRaftConf().getLogEntryIndex();
+    if (index <= request.getLastRaftConfigurationLogEntryProto().getIndex()) {
+      return request;
+    }
+    TermIndex last = own.getRaftLog().getLastEntryTermIndex();
+    return last != null && last.getTerm() >= request.getLeaderTerm()
+        ? request.toBuilder().clearLastRaftConfigurationLogEntryProto().build()
+        : request;
+  }
+
+  /**
    * Transfers leadership while a new member is catching up, during which Ratis rejects transfers.
    * This sends the same request as a Ratis transfer (Ongaro's dissertation, section 3.10), and the
    * target accepts it once it has all entries. The caller must have stopped writing.
