@@ -108,8 +108,8 @@ final class Cluster {
       Harm harm = Harm.values()[Math.floorMod(seed + 3L * round, Harm.values().length)];
       faults.inject(harm, (seed + round) % 5 != 0);
       settle(round == rounds - 1 ? 12 * SECOND : 0); // rebalancing begins after 10 s of calm
-      if (round < rounds - 1 && seed % 9 == 0) {
-        operator.startOver();
+      if (round < rounds - 1 && seed % 6 == 0) {
+        operator.startOver(seed % 12 == 0);
         faults.inject(Harm.NONE, false);
         settle(0);
       }

@@ -306,11 +306,10 @@ final class Operator {
   }
 
   /** Bootstraps a new cluster from a backup, or from one node's disk after a detachment. */
-  void startOver() {
+  void startOver(boolean prefersBackup) {
     Machine first = cluster.machines.get(0);
     SimulatedDisk disk = cluster.newDisk();
-    boolean isRestored =
-        cluster.random.nextBoolean() && attempt("restore", node -> backUp(node, disk));
+    boolean isRestored = prefersBackup && attempt("restore", node -> backUp(node, disk));
     cluster.note("a new cluster starts from %s", isRestored ? "a backup" : first);
     List<Change> expected =
         cluster.ledger.logs.stream()

@@ -7,12 +7,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.replication.Faults.Harm;
 import io.herald.multijvm.simulation.Job;
 import io.herald.multijvm.simulation.SimulatorJvm;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -20,22 +22,52 @@ import org.junit.jupiter.api.Test;
 @HeraldOnly("is not written in Java")
 class ReplicationSimulationTest {
   /** What the fixed seeds must reach. */
-  private static final List<String> SITUATIONS = List.of("SPLIT");
+  private static final List<String> SITUATIONS =
+      Stream.concat(
+              Stream.of(Harm.values()).filter(harm -> harm != Harm.NONE).map(Harm::name),
+              Stream.of(
+                  "CAUGHT_UP",
+                  "DELETION",
+                  "DISK_ERROR",
+                  "QUARANTINE",
+                  "RECOVERY",
+                  "REPAIRED",
+                  "REPLACEMENT",
+                  "SPLIT",
+                  "audit",
+                  "backup",
+                  "clean stop",
+                  "crash at a disk operation",
+                  "detachment",
+                  "fault at CATCHING_UP",
+                  "fault at CAUGHT_UP",
+                  "fault at NEW_MEMBERS",
+                  "fault at SPLIT",
+                  "fault at a move",
+                  "late proposal",
+                  "one-way cut",
+                  "power cut of all nodes",
+                  "read of a damaged log",
+                  "removal",
+                  "removal of a replica",
+                  "stalled disk",
+                  "transfer"))
+          .toList();
 
   /** The order differs, so a seed cannot depend on those that ran before it. */
   @Test
   void aSeedGivesTheSameTraceInTwoJvms() throws Exception {
-    List<String> hashes = hashes(start(false, "replicas:1+4"));
-    assertThat(hashes).hasSize(4).doesNotHaveDuplicates();
+    List<String> hashes = hashes(start(false, "replicas:1+3"));
+    assertThat(hashes).hasSize(3).doesNotHaveDuplicates();
     if (!Volume.isReduced()) {
-      assertThat(hashes(start(false, "replicas:3+2", "replicas:1+2"))).hasSameElementsAs(hashes);
+      assertThat(hashes(start(false, "replicas:3", "replicas:1+2"))).hasSameElementsAs(hashes);
     }
   }
 
   @Test
   @Tag("long")
   void fixedSeedsPass() throws Exception {
-    assertReached(output(start(true, "replicas:5+26")), SITUATIONS);
+    assertReached(output(start(true, "replicas:4+50")), SITUATIONS);
   }
 
   /** Runs its jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */
