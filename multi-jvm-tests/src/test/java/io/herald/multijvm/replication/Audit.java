@@ -30,7 +30,7 @@ import java.util.concurrent.CompletableFuture;
  * Checks what the disks would contain after a power cut at this moment, so that a missing fsync is
  * found without the further faults that would turn it into a loss.
  */
-record Audit(Cluster cluster) {
+record Audit(StoreCluster cluster) {
   /** Reads a store that is not part of the cluster. */
   interface Reader {
     void read(EmbeddedStore store, Path raft) throws IOException;

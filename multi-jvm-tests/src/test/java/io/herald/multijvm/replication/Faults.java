@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * fault ends by itself. A round also has at most one kind of {@link Harm}.
  */
 final class Faults {
-  private static final long SECOND = Cluster.SECOND;
+  private static final long SECOND = StoreCluster.SECOND;
   private static final int NODES_MAX = 7;
 
   /** What happens to the disks' data in a round. Herald promises to survive one at a time. */
@@ -47,7 +47,7 @@ final class Faults {
   /** When the last fault ends. */
   long end;
 
-  private final Cluster cluster;
+  private final StoreCluster cluster;
   private final Simulation simulation;
   private final SplittableRandom random;
   private final List<Kind> kinds = new ArrayList<>();
@@ -60,7 +60,7 @@ final class Faults {
   private boolean aimsAtMove;
   private int shots; // how many more faults may be aimed
 
-  Faults(Cluster cluster) {
+  Faults(StoreCluster cluster) {
     this.cluster = cluster;
     this.simulation = cluster.simulation;
     this.random = cluster.random;
@@ -352,7 +352,7 @@ final class Faults {
     }
     SimulatedDisk disk = machine.disk;
     disk.leaveFree(random.nextInt(20_000));
-    undo(duration(), () -> disk.leaveFree(Cluster.DISK_BYTES));
+    undo(duration(), () -> disk.leaveFree(StoreCluster.DISK_BYTES));
     return true;
   }
 

@@ -113,13 +113,13 @@ final class Ledger implements RaftNetwork.Observer {
 
   Assignment assignment; // the last committed one; null before the first
   int recoveries;
-  private final Cluster cluster;
+  private final StoreCluster cluster;
   private final Set<UUID> superseded = new HashSet<>();
   private final Map<List<?>, Change> proposals = new HashMap<>(); // by term and bytes
   private final Set<Long> committedSerials = new HashSet<>();
   private KeySpace keys;
 
-  Ledger(Cluster cluster) {
+  Ledger(StoreCluster cluster) {
     this.cluster = cluster;
     for (int partition = 0; partition < 12; partition++) {
       logs.add(new Log("segment|orders|1|%d|1".formatted(partition)));
@@ -142,7 +142,7 @@ final class Ledger implements RaftNetwork.Observer {
   boolean wasJustPurged(String id) {
     return logs.stream()
         .anyMatch(
-            log -> log.id.equals(id) && log.purgedNanos > cluster.now() - 30 * Cluster.SECOND);
+            log -> log.id.equals(id) && log.purgedNanos > cluster.now() - 30 * StoreCluster.SECOND);
   }
 
   void onProposed(Change change, long term) {

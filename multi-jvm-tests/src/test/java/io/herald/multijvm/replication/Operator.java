@@ -36,12 +36,12 @@ import java.util.stream.IntStream;
 
 /** Sends commands at bad times, follows Herald's advice afterward, and checks the responses. */
 final class Operator {
-  private static final long SECOND = Cluster.SECOND;
+  private static final long SECOND = StoreCluster.SECOND;
 
   /** Whether so many disks are gone that a group may have lost its majority. */
   boolean mayRecover;
 
-  private final Cluster cluster;
+  private final StoreCluster cluster;
   private final List<Machine> lost = new ArrayList<>(); // and still registered
   private final List<Machine> banned = new ArrayList<>();
   private final Set<Machine> removing = new HashSet<>();
@@ -52,7 +52,7 @@ final class Operator {
     void run(StoreNode node) throws Exception;
   }
 
-  Operator(Cluster cluster) {
+  Operator(StoreCluster cluster) {
     this.cluster = cluster;
   }
 

@@ -13,16 +13,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Runs a {@link Cluster} for each seed, in a {@link SimulatorJvm}. Each argument is a {@link Job}
- * of the kind {@value #KIND}. It prints the trace hash of each seed, and in the end the situations
- * that have occurred. It exits with 1 after a failure.
+ * Runs a {@link StoreCluster} for each seed, in a {@link SimulatorJvm}. Each argument is a {@link
+ * Job} of the kind {@value #KIND}. It prints the trace hash of each seed, and in the end the
+ * situations that have occurred. It exits with 1 after a failure.
  */
 final class ReplicationSimulator {
   static final String KIND = "replicas";
   private static final int TAIL_LINES = 40;
 
   private final Map<String, Integer> situations = new TreeMap<>();
-  private Cluster cluster; // null between seeds
+  private StoreCluster cluster; // null between seeds
 
   public static void main(String[] jobs) throws Exception {
     Determinism.install();
@@ -51,7 +51,7 @@ final class ReplicationSimulator {
     boolean hasPassed =
         simulation.run(
             () -> {
-              cluster = new Cluster(simulation, situations);
+              cluster = new StoreCluster(simulation, situations);
               try {
                 cluster.run(seed);
                 if (System.getProperty("model.log") != null) {

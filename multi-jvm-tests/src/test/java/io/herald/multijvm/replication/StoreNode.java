@@ -33,7 +33,7 @@ final class StoreNode {
 
   final Host host;
   final RaftNode raft;
-  private final Cluster cluster;
+  private final StoreCluster cluster;
   private final Machine machine;
   private final ReplicaSettings settings;
   ReplicationService service;
@@ -49,7 +49,7 @@ final class StoreNode {
     void onCall(String method, Object[] arguments);
   }
 
-  StoreNode(Cluster cluster, Machine machine) {
+  StoreNode(StoreCluster cluster, Machine machine) {
     this.cluster = cluster;
     this.machine = machine;
     this.host = cluster.simulation.new Host(machine.toString(), 64 << 20);

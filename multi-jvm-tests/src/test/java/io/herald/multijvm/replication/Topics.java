@@ -28,13 +28,13 @@ final class Topics implements Leadership.Listener, Compressor.Policy {
   /** A segment with this many events is sealed, and is then only compressed and purged. */
   private static final int SEALED_EVENTS = 12;
 
-  private final Cluster cluster;
+  private final StoreCluster cluster;
   private final StoreNode node;
   private final SplittableRandom random;
   private final Map<Integer, LeaderEpoch> epochs = new HashMap<>();
   private final Map<Log, Writer> writers = new HashMap<>();
 
-  Topics(Cluster cluster, StoreNode node) {
+  Topics(StoreCluster cluster, StoreNode node) {
     this.cluster = cluster;
     this.node = node;
     this.random = cluster.simulation.random();

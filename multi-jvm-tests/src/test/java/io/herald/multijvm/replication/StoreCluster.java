@@ -41,7 +41,7 @@ import java.util.stream.Collectors;
  * One seed: a few rounds of faults, after each of which the cluster must converge. This class
  * restarts the processes, drives their topics and checks their logs.
  */
-final class Cluster {
+final class StoreCluster {
   static final long SECOND = 1_000_000_000;
   static final long DISK_BYTES = 4L << 30;
   private static final long TICK = SECOND / 10;
@@ -76,7 +76,7 @@ final class Cluster {
   private long serial;
   private int ticks;
 
-  Cluster(Simulation simulation, Map<String, Integer> situations) {
+  StoreCluster(Simulation simulation, Map<String, Integer> situations) {
     this.simulation = simulation;
     this.situations = situations;
     random = simulation.random();
