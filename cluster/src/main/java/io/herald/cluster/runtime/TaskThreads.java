@@ -3,10 +3,13 @@ package io.herald.cluster.runtime;
 import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,6 +21,7 @@ public final class TaskThreads implements Executor {
   private final NodeRuntime runtime = NodeRuntime.current();
   private final String name;
   private final ExecutorService pool;
+  private final Map<Runnable, Future<?>> nextRuns = new LinkedHashMap<>(); // guarded by itself
 
   private TaskThreads(String name, int threads) {
     this.name = name;
@@ -86,17 +90,32 @@ public final class TaskThreads implements Executor {
           }
           repeat(pause, pause, task);
         };
-    var unused = runtime.schedule(firstDelay.toNanos(), () -> executeUnlessShutDown(once));
+    synchronized (nextRuns) {
+      if (!isShutDown()) {
+        nextRuns.put(
+            task, runtime.schedule(firstDelay.toNanos(), () -> executeUnlessShutDown(once)));
+      }
+    }
+  }
+
+  /** The timer outlives these threads, and would keep all that the tasks use in memory. */
+  private void cancelNextRuns() {
+    synchronized (nextRuns) {
+      nextRuns.values().forEach(run -> run.cancel(false));
+      nextRuns.clear();
+    }
   }
 
   /** Accepts no more tasks. Those that it has accepted still run. */
   public void shutDown() {
     pool.shutdown();
+    cancelNextRuns();
   }
 
   /** Also drops the waiting tasks and interrupts the running ones, which can close their files. */
   public void shutDownNow() {
     var unused = pool.shutdownNow();
+    cancelNextRuns();
   }
 
   public boolean isShutDown() {
