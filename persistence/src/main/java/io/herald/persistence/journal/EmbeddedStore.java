@@ -500,15 +500,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
    */
   private CompletableFuture<Done> inOrder(
       String persistenceId, Supplier<CompletableFuture<Done>> change) {
-    var ended = new CompletableFuture<Done>();
+    // Chain the futures. Completing one in a callback would recurse once per waiting change.
+    var previous = new CompletableFuture<CompletableFuture<Done>>();
+    CompletableFuture<Done> changed =
+        previous.thenCompose(Function.identity()).thenCompose(done -> change.get());
+    CompletableFuture<Done> ended = changed.exceptionally(failure -> Done.getInstance());
+    var unused = ended.thenRun(() -> lastChanges.remove(persistenceId, ended));
     CompletableFuture<Done> before = lastChanges.put(persistenceId, ended);
-    return (before == null ? CompletableFuture.completedFuture(Done.getInstance()) : before)
-        .thenCompose(done -> change.get())
-        .whenComplete(
-            (done, failure) -> {
-              lastChanges.remove(persistenceId, ended);
-              ended.complete(Done.getInstance());
-            });
+    previous.complete(
+        before == null ? CompletableFuture.completedFuture(Done.getInstance()) : before);
+    return changed;
   }
 
   SnapshotFiles snapshots() {

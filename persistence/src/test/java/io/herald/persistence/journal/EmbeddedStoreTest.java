@@ -4,14 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
+import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.config.Durability;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -68,6 +71,25 @@ final class EmbeddedStoreTest {
     }
     // Closing completes the indexes, so the next startup needs no scan.
     assertThat(files("p", ".idx")).hasSameSizeAs(files("p", ".log"));
+  }
+
+  @Test
+  void thousandsOfWaitingDeletionsThatFailAtOnceDoNotOverflowTheStack() throws IOException {
+    Deque<Runnable> tasks = new ArrayDeque<>();
+    try (var raw =
+        new RawStore(RawStore.settings(directory, Durability.PROCESS), storage, tasks::add)) {
+      Files.createFile(directory.resolve("journal").resolve(EscapedName.of("p"))); // unreadable
+      var unused = raw.store().deleteSnapshots("p", SnapshotSelectionCriteria.latest());
+      List<CompletableFuture<Done>> deletions =
+          LongStream.range(1, 20_000).mapToObj(to -> raw.store().deleteTo("p", to)).toList();
+      while (!tasks.isEmpty()) {
+        tasks.removeLast().run(); // the log fails to open before the first change ends
+      }
+
+      assertThat(deletions.stream().filter(each -> !each.isDone()).count()).isZero();
+      assertThatThrownBy(deletions.get(deletions.size() - 1)::join)
+          .hasCauseInstanceOf(IOException.class);
+    }
   }
 
   @Test
