@@ -74,6 +74,8 @@ final class RatisGroup implements RaftGroup {
     RaftState state;
     do {
       long term = info.getCurrentTerm();
+      // Fails until the log is open. Before that, storedTerm() would read from the disk.
+      var opened = division.getRaftLog();
       state =
           new RaftState(
               phase(info.getLifeCycleState()),
@@ -83,8 +85,8 @@ final class RatisGroup implements RaftGroup {
               Optional.ofNullable(info.getLeaderId()).map(RaftPeerId::toString),
               info.isLeaderReady(),
               configuration(),
-              division.getRaftLog().getLastCommittedIndex(),
-              division.getRaftLog().getFlushIndex(),
+              opened.getLastCommittedIndex(),
+              opened.getFlushIndex(),
               info.getLastAppliedIndex());
     } while (state.term() != info.getCurrentTerm()); // the leader may belong to another term
     return state;
@@ -100,7 +102,7 @@ final class RatisGroup implements RaftGroup {
   private long storedTerm() {
     try {
       return division.getRaftStorage().getMetadataFile().getMetadata().getTerm();
-    } catch (IOException impossible) { // a replica with a role has already read that file
+    } catch (IOException impossible) { // a replica with an open log has already read that file
       throw new UncheckedIOException(impossible);
     }
   }
