@@ -50,12 +50,12 @@ final class ClusterBackup {
           requireQuorums();
           return Backup.checkpoint(parts(List.copyOf(topics)));
         };
-    Predicate<Exception> mayPass =
+    Predicate<Exception> isRetryable =
         failure ->
             !(failure instanceof FileSystemException
                 || failure instanceof IllegalStateException
                 || replicas.isClosing());
-    return new Backup(() -> RemoteReplica.withRetries(attempt, RETRY_NANOS, mayPass));
+    return new Backup(() -> RemoteReplica.withRetries(attempt, RETRY_NANOS, isRetryable));
   }
 
   private void requireQuorums() {

@@ -36,7 +36,7 @@ final class HealthTask {
   private final Contacts contacts;
   private final StartupProgress startup;
   private final DiskMonitor disk;
-  private final PeerTask peers;
+  private final PeerTask peerTask;
   private final EmbeddedStore store;
   private final List<LocalReplica> groups;
   private final RaftLeadership leadership;
@@ -54,7 +54,7 @@ final class HealthTask {
       Contacts contacts,
       StartupProgress startup,
       DiskMonitor disk,
-      PeerTask peers) {
+      PeerTask peerTask) {
     this.members = members;
     this.replicas = replicas;
     this.health = health;
@@ -62,7 +62,7 @@ final class HealthTask {
     this.contacts = contacts;
     this.startup = startup;
     this.disk = disk;
-    this.peers = peers;
+    this.peerTask = peerTask;
     this.store = members.store();
     this.groups = members.groups();
     this.leadership = members.leadership();
@@ -124,11 +124,11 @@ final class HealthTask {
   void update() {
     Map<Condition, String> problems = new EnumMap<>(Condition.class);
     synchronized (health) { // so that an older list of problems cannot overwrite a newer one
-      peers.lagging().ifPresent(lag -> problems.put(Condition.CATCHING_UP, lag));
+      peerTask.lagging().ifPresent(lag -> problems.put(Condition.CATCHING_UP, lag));
       if (!startup.isAdmitted()) {
         problems.put(Condition.STARTING, NodeHealth.INITIAL.detail());
       }
-      if (peers.lacksArchive()) {
+      if (peerTask.lacksArchive()) {
         problems.put(Condition.LACKS_ARCHIVE, "it has not read the --archive of the other nodes");
       }
       if (disk.hasYielded()) {

@@ -32,7 +32,7 @@ final class JoinTask {
   private static final Duration INTERVAL = Duration.ofMillis(200);
 
   /** Once this node has joined its groups, the task does its work only on every fifth run. */
-  private static final int JOINS_PER_CHECK = 5;
+  private static final int RUNS_PER_CHECK = 5;
 
   private final GroupMembership members;
   private final LocalReplicas replicas;
@@ -48,7 +48,7 @@ final class JoinTask {
   private final PeerStatuses statuses;
   private final TaskThreads thread = TaskThreads.single("herald-replica-join");
   private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1));
-  private int joins;
+  private int runs;
 
   JoinTask(
       GroupMembership members,
@@ -83,7 +83,7 @@ final class JoinTask {
     if (startup.isBalancing()) {
       balanceAtStart();
     }
-    if ((startup.isAdmitted() && ++joins % JOINS_PER_CHECK != 0) || startup.hasFailed()) {
+    if ((startup.isAdmitted() && ++runs % RUNS_PER_CHECK != 0) || startup.hasFailed()) {
       return;
     }
     try {

@@ -37,7 +37,7 @@ final class PeerTask {
   private final LinkReadiness links;
   private final Contacts contacts;
   private final StartupProgress startup;
-  private final PeerCalls calls;
+  private final PeerCalls peers;
   private final ReplicaSettings settings;
   private final List<LocalReplica> groups;
   private final PeerStatuses statuses;
@@ -54,7 +54,7 @@ final class PeerTask {
       LinkReadiness links,
       Contacts contacts,
       StartupProgress startup,
-      PeerCalls calls) {
+      PeerCalls peers) {
     this.members = members;
     this.reporter = reporter;
     this.controller = controller;
@@ -62,7 +62,7 @@ final class PeerTask {
     this.links = links;
     this.contacts = contacts;
     this.startup = startup;
-    this.calls = calls;
+    this.peers = peers;
     this.settings = members.settings();
     this.groups = members.groups();
     this.statuses = members.statuses();
@@ -117,7 +117,7 @@ final class PeerTask {
     // learns of this cluster before it can bootstrap a new one.
     statuses.request(
         settings.seeds().stream().filter(seed -> !responding.containsKey(seed)).toList());
-    contacts.update(calls.takeBroken());
+    contacts.update(peers.takeBroken());
     checkLinks(reporter.survey());
   }
 
@@ -128,7 +128,7 @@ final class PeerTask {
 
   private void logObstacle() {
     if (startup.isJoining()) {
-      LOG.info("{}{}", startup.obstacle(calls), Endpoint.unresolvedAmong(settings.seeds()));
+      LOG.info("{}{}", startup.obstacle(peers), Endpoint.unresolvedAmong(settings.seeds()));
     }
   }
 }

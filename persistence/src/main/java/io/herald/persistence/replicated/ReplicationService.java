@@ -102,7 +102,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   private final ArchiveExchange archives;
   private final LinkReadiness links;
   private final StartupProgress startup;
-  private volatile Member member; // null until start() has checked the disk
+  private volatile Components components; // null until start() has checked the disk
 
   public ReplicationService(ReplicaSettings settings, RaftNode raft) {
     this.settings = settings;
@@ -118,7 +118,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
             settings,
             calls,
             contacts,
-            () -> member.reporter.survey(),
+            () -> components.reporter.survey(),
             standings,
             new LeadershipEvents());
     this.archives = new ArchiveExchange(settings.self(), groups, leadership);
@@ -127,7 +127,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   }
 
   private Map<Endpoint, NodeStatus> peerStatuses() {
-    return member == null ? Map.of() : member.statuses.trusted();
+    return components == null ? Map.of() : components.statuses.trusted();
   }
 
   /**
@@ -150,24 +150,24 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     if (!checked.claims().isEmpty()) { // a restart
       health.coolDown(NodeClock.monotonicNanos());
     }
-    member = new Member(store, identity);
-    member.reporter.measureDisk();
-    member.replicas.start(member);
-    leadership.start(member.statuses);
+    components = new Components(store, identity);
+    components.reporter.measureDisk();
+    components.replicas.start(components);
+    leadership.start(components.statuses);
     startup.onStarted();
     onIdentityChanged();
     var unusedReports = store.findMissing();
-    member.startTasks();
+    components.startTasks();
   }
 
   private void onIdentityChanged() {
     if (startup.hasStarted()) {
-      member.replicas.onIdentityChanged();
+      components.replicas.onIdentityChanged();
     }
   }
 
   /** The parts that need the open store and this disk's identity. Serves the other nodes' calls. */
-  private final class Member implements PeerCalls.Service {
+  private final class Components implements PeerCalls.Service {
     final StoredIdentity identity;
     final PeerStatuses statuses;
     final GroupMembership members;
@@ -185,7 +185,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     final TaskThreads comparing = TaskThreads.single("herald-replica-compare");
     final TaskThreads watching = TaskThreads.single("herald-replica-watch");
 
-    Member(EmbeddedStore store, StoredIdentity identity) throws IOException {
+    Components(EmbeddedStore store, StoredIdentity identity) throws IOException {
       this.identity = identity;
       statuses = new PeerStatuses(exchange, identity, this::onStatus);
       var restarter = new ReplicaRestarter(raft.files());
@@ -276,7 +276,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     @Override
     public void onLeaving() {
       if (startup.hasStarted()) {
-        member.healthTask.update();
+        components.healthTask.update();
       }
     }
 
@@ -336,17 +336,17 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
    *     of the node's groups has no quorum. The exception's message is meant for the operator
    */
   public CompletionStage<ClusterLayout.Removal> remove(Endpoint node) {
-    return onceAdmitted(() -> member.requests.remove(node));
+    return onceAdmitted(() -> components.requests.remove(node));
   }
 
   /** Reports the progress of a removal. Fails with an IllegalStateException if it was canceled. */
   public CompletionStage<ClusterLayout.Removal> removal(RaftMember disk) {
-    return onceAdmitted(() -> member.requests.progress(disk));
+    return onceAdmitted(() -> components.requests.progress(disk));
   }
 
   /** Cancels a node's removal. Fails with an IllegalStateException if the node has already left. */
   public CompletionStage<RaftMember> cancelRemoval(Endpoint node) {
-    return onceAdmitted(() -> member.requests.cancelRemoval(node));
+    return onceAdmitted(() -> components.requests.cancelRemoval(node));
   }
 
   private <T> CompletionStage<T> onceAdmitted(IoCallable<T> request) {
@@ -359,14 +359,14 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
 
   /** The nodes that are neither leaving nor replaced; empty before joining. Does not block. */
   public Set<Endpoint> activeNodes() {
-    return member.identity.current().map().map(ClusterMap::activeNodes).orElse(Set.of());
+    return components.identity.current().map().map(ClusterMap::activeNodes).orElse(Set.of());
   }
 
   /** The cluster's nodes and groups, as of up to a few seconds ago. Does not block. */
   public ClusterLayout layout() {
     return leadership.shards() == 0
         ? startup.awaited().layout()
-        : member.reporter.layout(member.controller);
+        : components.reporter.layout(components.controller);
   }
 
   /**
@@ -381,7 +381,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   public CompletionStage<RecoveryReport> recover(Set<Endpoint> lost, boolean isDryRun) {
     return startup
         .whenStarted()
-        .thenCompose(done -> calls.async(() -> member.requests.recover(lost, isDryRun)));
+        .thenCompose(done -> calls.async(() -> components.requests.recover(lost, isDryRun)));
   }
 
   /**
@@ -418,12 +418,12 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
 
   /** When this cluster's data was restored from a backup, in epoch milliseconds; 0 = never. */
   public long restoredMillis() {
-    return member.identity.current().cluster().map(Cluster::restoredMillis).orElse(0L);
+    return components.identity.current().cluster().map(Cluster::restoredMillis).orElse(0L);
   }
 
   @Override
   public long copiedMillis() {
-    return member.identity.current().copiedMillis();
+    return components.identity.current().copiedMillis();
   }
 
   /**
@@ -432,13 +432,13 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
    */
   public void markCopied() throws IOException {
     long later = Math.max(NodeClock.millis(), Math.max(copiedMillis(), restoredMillis()) + 1);
-    member.identity.update(own -> own.copiedAt(later));
-    member.statuses.announce();
+    components.identity.update(own -> own.copiedAt(later));
+    components.statuses.announce();
   }
 
   @Override
   public Optional<String> clusterId() {
-    return member.identity.current().cluster().map(Cluster::id);
+    return components.identity.current().cluster().map(Cluster::id);
   }
 
   /** The ID of this node's cluster, or else of the cluster that it is waiting to join. */
@@ -448,13 +448,13 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
 
   /** Why this node has stopped replicating until its next restart; empty if it is replicating. */
   private Optional<String> stopReason() {
-    return member == null ? Optional.empty() : member.replicas.stopReason();
+    return components == null ? Optional.empty() : components.replicas.stopReason();
   }
 
   /** A message if this node was removed from the cluster and must restart to rejoin; else empty. */
   public Optional<String> restartReason() {
     return settings.rejoins() && stopReason().isPresent()
-        ? member
+        ? components
             .identity
             .current()
             .removalReason()
@@ -470,15 +470,15 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     if (!startup.isComplete()) {
       return Optional.of(startingReason());
     }
-    if (member.members.nodes().size() == 1) {
+    if (components.members.nodes().size() == 1) {
       return Optional.of(
           "this node is the only one left, and writes need two replicas. Start another node with"
               + " an empty data directory");
     }
     if (groups.stream().noneMatch(this::isAvailable)) {
-      Map<Endpoint, Duration> silences = member.statuses.silences();
+      Map<Endpoint, Duration> silences = components.statuses.silences();
       List<Endpoint> silent =
-          member.members.nodes().stream().filter(silences::containsKey).toList();
+          components.members.nodes().stream().filter(silences::containsKey).toList();
       return Optional.of(
           "this node has no Raft leader: a majority of the replica nodes must be"
               + " running with their data and be reachable"
@@ -509,9 +509,9 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   @Override
   public List<String> allIds(IoCallable<List<String>> here) throws IOException {
     return RemoteReplica.withRetries(
-        () -> member.members.allIds(here),
+        () -> components.members.allIds(here),
         LISTING_RETRY_NANOS,
-        failure -> startup.isAdmitted() && !member.replicas.isClosing());
+        failure -> startup.isAdmitted() && !components.replicas.isClosing());
   }
 
   /**
@@ -522,12 +522,12 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
    * @throws IllegalStateException with a message for the operator, if a group is unavailable
    */
   public Backup backup(Collection<String> topics) {
-    return member.backup.of(topics);
+    return components.backup.of(topics);
   }
 
   @Override
   public ReplicaReport compareReplicas(boolean isNew) {
-    return member.comparison.run(isNew);
+    return components.comparison.run(isNew);
   }
 
   @Override
@@ -543,8 +543,8 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   /** Disconnects from the other nodes. The store must still be open. */
   @Override
   public void close() throws IOException {
-    if (member != null) {
-      member.stopTasks();
+    if (components != null) {
+      components.stopTasks();
     }
     leadership.close();
     groups.forEach(group -> group.group().close());
@@ -560,15 +560,15 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   // The following methods let tests skip the wait for a task or a rare event.
 
   List<Backup.Part> backupParts() throws IOException {
-    return member.backup.parts(List.of());
+    return components.backup.parts(List.of());
   }
 
   void checkDisks() {
-    member.syncTask.checkDisks();
+    components.syncTask.checkDisks();
   }
 
   void onConflict(String reason) {
-    member.replicas.onConflict(reason);
+    components.replicas.onConflict(reason);
   }
 
   void makeDurable() {

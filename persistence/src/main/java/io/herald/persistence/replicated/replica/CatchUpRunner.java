@@ -77,7 +77,7 @@ public final class CatchUpRunner {
 
   private LogPosition run(RaftMember leader) throws IOException {
     synchronized (applier.order()) { // waits for a repair that is running
-      replica.isCopying(true);
+      replica.onCatchUpStarted();
     }
     try {
       return catchUpFrom(leader);
@@ -85,7 +85,7 @@ public final class CatchUpRunner {
       onCatchUpFailed(leader, e);
       throw e;
     } finally {
-      replica.isCopying(false);
+      replica.onCatchUpEnded();
     }
   }
 

@@ -23,7 +23,7 @@ public final class LogPurger {
   private static final long LOG_BYTES_MIN = 4 << 20;
 
   /** The Raft log's size limit is recalculated once in this many calls of {@code purgeIfLong}. */
-  private static final int TRIMS_PER_RESIZE = 60;
+  private static final int CHECKS_PER_RESIZE = 60;
 
   /**
    * The pause between measurements of the store's size, as a multiple of the time that one takes.
@@ -38,10 +38,10 @@ public final class LogPurger {
   private final RaftBudget budget;
 
   // The following fields are guarded by this object's lock, because a shutdown purges too.
-  private long nextTrim = -1;
-  private long bytesAtTrim; // bytes applied up to the index nextTrim
-  private long bytesTrimmed;
-  private int trims;
+  private long nextPurgeIndex = -1;
+  private long bytesAtNextPurge; // bytes applied up to the index nextPurgeIndex
+  private long bytesPurged;
+  private int checks;
   private long settledIndex = -1; // durable at the last call of eraseDeleted
   private long measureAtNanos = NodeClock.monotonicNanos();
   private long usefulLogBytes;
@@ -71,17 +71,17 @@ public final class LogPurger {
   /** Purges entries that recovery no longer needs, if the log has grown large. */
   public synchronized void purgeIfLong() throws IOException {
     boolean mayMeasure = replica.store().scanDelayNanos() <= 0 || queries.isServingCatchUp();
-    boolean isResizing = mayMeasure && trims++ % TRIMS_PER_RESIZE == 0;
+    boolean isResizing = mayMeasure && checks++ % CHECKS_PER_RESIZE == 0;
     long kept = mayMeasure ? keptLogBytes(isResizing) : budget.keptLogBytes();
     long bytes = applier.bytes();
     boolean isLong =
-        bytes - bytesAtTrim >= kept || (isResizing && bytes - bytesTrimmed >= 2 * kept);
+        bytes - bytesAtNextPurge >= kept || (isResizing && bytes - bytesPurged >= 2 * kept);
     OptionalLong durable = purgeableIndex();
     if (isLong && durable.isPresent()) {
-      long end = nextTrim;
-      bytesTrimmed = bytesAtTrim;
-      bytesAtTrim = checkpoints.bytesDurable();
-      nextTrim = durable.getAsLong();
+      long end = nextPurgeIndex;
+      bytesPurged = bytesAtNextPurge;
+      bytesAtNextPurge = checkpoints.bytesDurable();
+      nextPurgeIndex = durable.getAsLong();
       replica.log().purge(end);
     }
   }

@@ -136,8 +136,12 @@ public final class RunningReplica {
     return isCopying;
   }
 
-  void isCopying(boolean now) {
-    isCopying = now;
+  void onCatchUpStarted() {
+    isCopying = true;
+  }
+
+  void onCatchUpEnded() {
+    isCopying = false;
   }
 
   boolean isClosed() {
