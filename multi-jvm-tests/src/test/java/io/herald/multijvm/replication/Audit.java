@@ -98,10 +98,6 @@ record Audit(StoreCluster cluster) {
     String id = change.log().id;
     try {
       Content found = SimulatedLogs.read(store, id);
-      if (isHarmed
-          && found.deletedTo() == 0) { // a failed repair may have deleted only the snapshots
-        found = new Content(found.highest(), 0, found.events(), change.after().snapshot());
-      }
       cluster.check(
           change.log().includes(found, change)
               || (isHarmed && (isDamaged || SimulatedLogs.isAccepted(store, id))),

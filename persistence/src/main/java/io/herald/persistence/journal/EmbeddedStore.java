@@ -31,7 +31,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -378,7 +377,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             persistenceId,
             (id, old) ->
                 new LogSlot(
-                    removal(id, old, EventLog::markReplaced)
+                    removal(id, old, true)
                         .thenApplyAsync(done -> copied(id, filler), COPYING),
                     executor));
     return renewed
@@ -568,7 +567,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
         slots.compute(
             persistenceId,
             (id, old) -> {
-              CompletableFuture<Done> removal = removal(id, old, events -> {});
+              CompletableFuture<Done> removal = removal(id, old, false);
               var unused =
                   removal.whenComplete(
                       (done, error) -> {
@@ -589,8 +588,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /** Removes all files of a persistence ID, even if they cannot be read. */
-  private CompletableFuture<Done> removal(
-      String persistenceId, LogSlot old, Consumer<EventLog> before) {
+  private CompletableFuture<Done> removal(String persistenceId, LogSlot old, boolean isReplaced) {
     CompletableFuture<EventLog> written =
         (isUsable(old) ? old : slotFor(persistenceId)).afterWrites();
     return inOrder(
@@ -599,8 +597,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             written.handleAsync(
                 (events, unreadable) -> {
                   Optional<EventLog> readable = Optional.ofNullable(events);
-                  readable.ifPresent(before);
-                  return remove(persistenceId, readable);
+                  if (isReplaced) {
+                    readable.ifPresent(EventLog::markReplaced);
+                  }
+                  return remove(persistenceId, readable, isReplaced);
                 },
                 executor));
   }
@@ -619,9 +619,9 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     }
   }
 
-  private Done remove(String persistenceId, Optional<EventLog> events) {
+  private Done remove(String persistenceId, Optional<EventLog> events, boolean isReplaced) {
     String name = EscapedName.of(persistenceId);
-    FileTask removal = () -> snapshots.exclusively(persistenceId, () -> trash.remove(name));
+    FileTask removal = () -> snapshots.exclusively(persistenceId, () -> trash.remove(name, isReplaced));
     return run(
         () -> {
           if (events.isPresent()) {

@@ -64,8 +64,12 @@ record Trash(
     }
   }
 
-  /** Durably removes the directories with this name. Their space is free on return. */
-  void remove(String name) throws IOException {
+  /**
+   * Durably removes the directories with this name. Their space is free on return.
+   *
+   * @param isReplaced whether a copy from another replica follows
+   */
+  void remove(String name, boolean isReplaced) throws IOException {
     List.copyOf(leftovers).stream().filter(leftovers::remove).forEach(this::discard);
     Path earlier = unfinished.get(name);
     if (earlier != null) { // what it has removed may not be durable
@@ -78,8 +82,31 @@ record Trash(
     }
     Path entry = data.trash().resolve(RandomName.of(""));
     unfinished.put(name, entry);
-    remove(name, entry);
+    if (isReplaced) {
+      removeEventsFirst(name, entry);
+    } else {
+      remove(name, entry);
+    }
     unfinished.remove(name);
+  }
+
+  /**
+   * After a crash, a replica notices that events are missing, but not that a snapshot is. It would
+   * then delete the events that the snapshot covers.
+   */
+  private void removeEventsFirst(String name, Path entry) throws IOException {
+    for (Path parent : List.of(data.journal(), data.snapshots())) {
+      if (FileStatus.exists(parent.resolve(name))) {
+        removeDirectory(parent.resolve(name), entry);
+      }
+    }
+  }
+
+  private void removeDirectory(Path directory, Path entry) throws IOException {
+    storage.move(directory, entry);
+    storage.syncDirectory(data.trash());
+    storage.syncDirectory(directory.getParent());
+    storage.deleteTree(entry);
   }
 
   private void remove(String name, Path entry) throws IOException {
@@ -97,10 +124,7 @@ record Trash(
       storage.syncDirectory(data.snapshots());
     }
     if (!FileStatus.exists(snapshots)) {
-      storage.move(journal, entry);
-      storage.syncDirectory(data.trash());
-      storage.syncDirectory(data.journal());
-      storage.deleteTree(entry);
+      removeDirectory(journal, entry);
       return;
     }
     try {
