@@ -42,7 +42,6 @@ final class Ledger implements RaftNetwork.Observer {
     /** Whether a recovery may have rolled it back as far as {@link #committed}. */
     boolean isUncertain;
 
-    long purgedNanos = Long.MIN_VALUE;
 
     Log(String id) {
       this.id = id;
@@ -137,12 +136,6 @@ final class Ledger implements RaftNetwork.Observer {
 
   Optional<Group> group(UUID id) {
     return groups.stream().filter(each -> each.id.equals(id)).findFirst();
-  }
-
-  boolean wasJustPurged(String id) {
-    return logs.stream()
-        .anyMatch(
-            log -> log.id.equals(id) && log.purgedNanos > cluster.now() - 30 * StoreCluster.SECOND);
   }
 
   void onProposed(Change change, long term) {
@@ -267,7 +260,6 @@ final class Ledger implements RaftNetwork.Observer {
         change.before,
         log,
         log.committed.after);
-    log.purgedNanos = change.after.highest() == 0 ? cluster.now() : log.purgedNanos;
     log.isUncertain = false;
     log.committed = change;
     committedSerials.add(change.serial);

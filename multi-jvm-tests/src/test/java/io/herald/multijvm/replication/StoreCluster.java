@@ -319,11 +319,7 @@ final class StoreCluster {
     check(!line.contains("has stopped replicating because"), "%s", line);
     Moment moment = Moment.of(event.getMessage()).orElse(null);
     if (line.contains("No node has an intact replica")) {
-      // A replica that lags also says this of a log that the others have already purged.
-      check(
-          ledger.recoveries > 0 || ledger.wasJustPurged((String) event.getArgumentArray()[0]),
-          "%s",
-          line);
+      check(ledger.recoveries > 0, "%s", line);
     } else if (moment == Moment.DELETION || (moment == Moment.QUARANTINE && !machine.isHarmed)) {
       Object number = event.getArgumentArray()[0];
       check(

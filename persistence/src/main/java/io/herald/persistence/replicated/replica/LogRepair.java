@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.replica;
 
+import java.util.function.BooleanSupplier;
+import java.util.HashMap;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RaftBudget;
@@ -25,6 +27,7 @@ public final class LogRepair {
   private final EmbeddedStore store;
   private final ReplicaGroup group;
   private final EntryApplier applier;
+  private final BooleanSupplier hasRoom; // whether the Raft log accepts more entries
   private final RaftBudget budget;
 
   /**
@@ -34,11 +37,15 @@ public final class LogRepair {
    */
   private volatile long appliedBefore = -1;
 
-  LogRepair(RunningReplica replica, EntryApplier applier, RaftBudget budget) {
+  /** For each log that no other replica has, the last entry that any of them had applied then. */
+  private final Map<String, Long> othersApplied = new HashMap<>();
+
+  LogRepair(RunningReplica replica, EntryApplier applier, BooleanSupplier hasRoom, RaftBudget budget) {
     this.replica = replica;
     this.store = replica.store();
     this.group = replica.group();
     this.applier = applier;
+    this.hasRoom = hasRoom;
     this.budget = budget;
   }
 
@@ -52,6 +59,7 @@ public final class LogRepair {
    * @throws IOException if this node's disk keeps failing
    */
   public void run(List<RaftMember> others) throws IOException {
+    othersApplied.keySet().retainAll(replica.damaged().keySet());
     if (replica.isIntact()) {
       return;
     }
@@ -107,9 +115,26 @@ public final class LogRepair {
         LOG.info("Cannot copy {} from {} yet: {}", id, other.node(), failure.getCause().toString());
       }
     }
-    if (damaged == others.size()) {
-      store.accept(id);
+    if (damaged < others.size() || mayBePurged(id, others)) {
+      return false;
     }
-    return damaged == others.size();
+    store.accept(id);
+    return true;
+  }
+
+  /** Whether the others may lack a log because of an entry that this replica is about to apply. */
+  private boolean mayBePurged(String id, List<RaftMember> others) {
+    if (!othersApplied.containsKey(id)) {
+      long applied = -1;
+      for (RaftMember other : others) {
+        try {
+          applied = Math.max(applied, new RemoteReplica(group, other).lengths().index());
+        } catch (IOException silent) {
+          return true;
+        }
+      }
+      othersApplied.put(id, applied);
+    }
+    return applier.position().index() < othersApplied.get(id) && hasRoom.getAsBoolean();
   }
 }

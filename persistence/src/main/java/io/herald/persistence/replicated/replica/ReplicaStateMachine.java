@@ -79,7 +79,7 @@ public final class ReplicaStateMachine implements RaftListener {
     this.purger = new LogPurger(replica, applier, checkpoints, queries, deleted, budget);
     this.guard = new ReplicaGuard(replica, purger::hasRoom, onConflict);
     this.catchUp = new CatchUpRunner(replica, applier, checkpoints, guard, budget);
-    this.repair = new LogRepair(replica, applier, budget);
+    this.repair = new LogRepair(replica, applier, purger::hasRoom, budget);
   }
 
   /** The ID of the group that this replica belongs to, even if a recovery has replaced it. */
