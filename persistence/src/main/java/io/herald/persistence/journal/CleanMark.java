@@ -6,7 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -28,7 +27,7 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
 
   /** Reads the marker; empty if it is missing or damaged. */
   static CleanMark read(Path file) throws IOException {
-    Set<String> clean = new HashSet<>();
+    Set<String> clean = ConcurrentHashMap.newKeySet();
     Map<String, Long> highest = new ConcurrentHashMap<>();
     if (!FileStatus.exists(file)) {
       return new CleanMark(clean, highest);
@@ -38,7 +37,7 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
       Optional<String> id = EscapedName.unescape(line.substring(space + 1));
       if (id.isEmpty() || !line.matches("\\d{1,18}\\?? .*")) {
         LOG.warn("{} is damaged; running crash recovery on the store", file);
-        return new CleanMark(Set.of(), new ConcurrentHashMap<>());
+        return new CleanMark(ConcurrentHashMap.newKeySet(), new ConcurrentHashMap<>());
       }
       boolean isClean = line.charAt(space - 1) != '?';
       highest.put(id.get(), Long.parseLong(line, 0, isClean ? space : space - 1, 10));

@@ -24,6 +24,9 @@ final class DamagedLogs {
       new ConcurrentHashMap<>(); // descriptions of the damage
   private final Set<String> accepted = ConcurrentHashMap.newKeySet();
 
+  /** The logs that are known to lack data. The other damaged logs have only had an I/O error. */
+  private final Set<String> incomplete = ConcurrentHashMap.newKeySet();
+
   DamagedLogs(boolean isReplicated) {
     this.isReplicated = isReplicated;
   }
@@ -34,8 +37,22 @@ final class DamagedLogs {
    * @param sequenceNr the highest sequence number known to exist on other nodes; 0 if unknown
    */
   void add(String persistenceId, long sequenceNr, String what) {
+    add(persistenceId, sequenceNr, what, true);
+  }
+
+  /** Records an I/O error. */
+  void add(String persistenceId, long sequenceNr, Throwable cause) {
+    if (!(cause instanceof ClosedChannelException)) { // that only means the store is closing
+      add(persistenceId, sequenceNr, FileErrors.describe(cause), false);
+    }
+  }
+
+  private void add(String persistenceId, long sequenceNr, String what, boolean lacksData) {
     if (!isReplicated || accepted.contains(persistenceId)) {
       return;
+    }
+    if (lacksData) {
+      incomplete.add(persistenceId);
     }
     if (!contains(persistenceId)) {
       unreported.putIfAbsent(persistenceId, what);
@@ -54,18 +71,16 @@ final class DamagedLogs {
     }
   }
 
-  void add(String persistenceId, Throwable cause) {
-    if (!(cause instanceof ClosedChannelException)) { // that only means the store is closing
-      add(persistenceId, 0, FileErrors.describe(cause));
-    }
-  }
-
   boolean isReplicated() {
     return isReplicated;
   }
 
   boolean contains(String persistenceId) {
     return highest.containsKey(persistenceId);
+  }
+
+  boolean hasOnlyFailed(String persistenceId) {
+    return contains(persistenceId) && !incomplete.contains(persistenceId);
   }
 
   /** Fails if a log must not be read. */
@@ -79,6 +94,7 @@ final class DamagedLogs {
   void remove(String persistenceId) {
     unreported.remove(persistenceId);
     highest.remove(persistenceId);
+    incomplete.remove(persistenceId);
     accepted.remove(persistenceId);
   }
 
@@ -86,6 +102,7 @@ final class DamagedLogs {
   void accept(String persistenceId) {
     accepted.add(persistenceId);
     highest.remove(persistenceId);
+    incomplete.remove(persistenceId);
   }
 
   boolean isAccepted(String persistenceId) {

@@ -324,7 +324,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   void noteDamage(String persistenceId, Throwable cause) {
-    damaged.add(persistenceId, cause);
+    damaged.add(persistenceId, 0, cause);
   }
 
   void checkIsComplete(String persistenceId) throws IOException {
@@ -389,6 +389,53 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                 context.compressor().changed(persistenceId);
               }
             });
+  }
+
+  /** Whether a log counts as damaged only because of I/O errors, so a replay may complete it. */
+  public boolean hasOnlyFailed(String persistenceId) {
+    return damaged.hasOnlyFailed(persistenceId);
+  }
+
+  /**
+   * Forgets a log's damage, and recovers it from its files as after a crash. Nothing may use the
+   * log meanwhile, and the caller must then replay all changes since its last checkpoint.
+   *
+   * @param expected the highest sequence number at that checkpoint; 0 if there is none
+   */
+  public CompletableFuture<?> recoverAgain(String persistenceId, long expected) {
+    Function<Done, EventLog> recovery =
+        closed -> {
+          context.before().clean().remove(persistenceId);
+          if (expected > 0) {
+            context.before().expect(persistenceId, expected);
+          }
+          damaged.remove(persistenceId);
+          return recover(persistenceId);
+        };
+    return slots
+        .compute(
+            persistenceId,
+            (id, old) -> new LogSlot(closing(old).thenApplyAsync(recovery, executor), executor))
+        .opening();
+  }
+
+  /** Closes a log after its writes, and stops its background fsyncs. */
+  private CompletableFuture<Done> closing(LogSlot slot) {
+    if (slot == null) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+    return slot.afterWrites()
+        .handleAsync(
+            (events, unreadable) ->
+                run(
+                    () -> {
+                      if (events != null) {
+                        events.markReplaced();
+                        events.purge(() -> {});
+                      }
+                      return Done.getInstance();
+                    }),
+            executor);
   }
 
   private EventLog copied(String persistenceId, CopyTarget.Filler filler) {

@@ -722,7 +722,7 @@ final class EventLog {
   /** Marks the log as damaged after a disk error, unless it has been closed or replaced. */
   void noteDamage(Exception cause) {
     if (!isReplaced && !closed) {
-      context.damaged().add(persistenceId, cause);
+      context.damaged().add(persistenceId, 0, cause);
     }
   }
 

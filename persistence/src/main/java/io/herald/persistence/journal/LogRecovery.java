@@ -33,7 +33,7 @@ record LogRecovery(
       if (expected > 0) {
         context.before().expect(persistenceId, expected); // a retry needs the value again
       }
-      context.damaged().add(persistenceId, expected, FileErrors.describe(e));
+      context.damaged().add(persistenceId, expected, e);
       throw e;
     }
   }

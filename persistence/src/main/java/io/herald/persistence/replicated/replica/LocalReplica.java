@@ -236,6 +236,7 @@ public final class LocalReplica {
       ReplicaStateMachine failed = machine.orElseThrow();
       isSuspended = true;
       stopGroup();
+      failed.repair().onSuspended();
       return failed.replica().log().syncedIndex();
     }
   }

@@ -1,5 +1,10 @@
 package io.herald.persistence.replicated.replica;
 
+import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.cluster.runtime.NodeClock;
+import java.util.TreeSet;
+import java.util.Set;
+import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.HashMap;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -19,9 +24,16 @@ import org.slf4j.LoggerFactory;
 /**
  * Repairs a replica's damaged logs by copying them from other members. The node's sync thread calls
  * it, and no entries are applied while a log is being copied.
+ *
+ * <p>If another member is damaged too, the third may be unable to help, because it cannot catch up
+ * from a damaged leader. A replica that has only had I/O errors then restarts and replays its own
+ * Raft log, which is never purged beyond the last checkpoint of an intact store.
  */
 public final class LogRepair {
   private static final Logger LOG = LoggerFactory.getLogger(LogRepair.class);
+
+  /** How long a repair waits for the other members before it replays the Raft log instead. */
+  private static final Duration REPLAY_AFTER = Duration.ofSeconds(10);
 
   private final RunningReplica replica;
   private final EmbeddedStore store;
@@ -39,6 +51,11 @@ public final class LogRepair {
 
   /** For each log that no other replica has, the last entry that any of them had applied then. */
   private final Map<String, Long> othersApplied = new HashMap<>();
+
+  /** For each log that another replica lacks too, when that was first seen. */
+  private final Map<String, Long> waitingSinceNanos = new HashMap<>();
+
+  private volatile boolean wantsReplay;
 
   LogRepair(RunningReplica replica, EntryApplier applier, BooleanSupplier hasRoom, RaftBudget budget) {
     this.replica = replica;
@@ -59,8 +76,10 @@ public final class LogRepair {
    * @throws IOException if this node's disk keeps failing
    */
   public void run(List<RaftMember> others) throws IOException {
-    othersApplied.keySet().retainAll(replica.damaged().keySet());
-    if (replica.isIntact()) {
+    Set<String> damaged = replica.damaged().keySet();
+    othersApplied.keySet().retainAll(damaged);
+    waitingSinceNanos.keySet().retainAll(damaged);
+    if (damaged.isEmpty()) {
       return;
     }
     String leader = group.leader(); // the leader is in sync and most likely to respond
@@ -116,10 +135,39 @@ public final class LogRepair {
       }
     }
     if (damaged < others.size() || mayBePurged(id, others)) {
+      if (damaged > 0) {
+        replayIfOverdue(id);
+      }
       return false;
     }
     store.accept(id);
     return true;
+  }
+
+  private void replayIfOverdue(String id) {
+    long now = NodeClock.monotonicNanos();
+    long since = waitingSinceNanos.computeIfAbsent(id, first -> now);
+    if (now - since > REPLAY_AFTER.toNanos() && store.hasOnlyFailed(id)) {
+      wantsReplay = true;
+      replica.onDiskError(new IOException(id + " is damaged, and no other node can supply it"));
+    }
+  }
+
+  /** Prepares the store for a replay, if this replica has stopped for one. Never throws. */
+  void onSuspended() {
+    if (!wantsReplay) {
+      return;
+    }
+    try {
+      Map<String, Long> lengths = AppliedState.read(replica.directory()).lengths();
+      for (String id : new TreeSet<>(replica.damaged().keySet())) {
+        if (store.hasOnlyFailed(id)) {
+          NodeRuntime.current().await(store.recoverAgain(id, lengths.getOrDefault(id, 0L)));
+        }
+      }
+    } catch (IOException | RuntimeException stillDamaged) {
+      LOG.debug("Cannot recover the logs of Raft group {} yet", group.number(), stillDamaged);
+    }
   }
 
   /** Whether the others may lack a log because of an entry that this replica is about to apply. */
