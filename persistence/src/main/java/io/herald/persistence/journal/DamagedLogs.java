@@ -27,6 +27,9 @@ final class DamagedLogs {
   /** The logs that are known to lack data. The other damaged logs have only had an I/O error. */
   private final Set<String> incomplete = ConcurrentHashMap.newKeySet();
 
+  /** The logs whose purge has failed, so that their local length means nothing. */
+  private final Set<String> obsolete = ConcurrentHashMap.newKeySet();
+
   DamagedLogs(boolean isReplicated) {
     this.isReplicated = isReplicated;
   }
@@ -79,6 +82,16 @@ final class DamagedLogs {
     return highest.containsKey(persistenceId);
   }
 
+  void onPurgeFailed(String persistenceId) {
+    if (isReplicated) {
+      obsolete.add(persistenceId);
+    }
+  }
+
+  boolean isObsolete(String persistenceId) {
+    return obsolete.contains(persistenceId);
+  }
+
   boolean hasOnlyFailed(String persistenceId) {
     return contains(persistenceId) && !incomplete.contains(persistenceId);
   }
@@ -95,6 +108,7 @@ final class DamagedLogs {
     unreported.remove(persistenceId);
     highest.remove(persistenceId);
     incomplete.remove(persistenceId);
+    obsolete.remove(persistenceId);
     accepted.remove(persistenceId);
   }
 
@@ -103,6 +117,7 @@ final class DamagedLogs {
     accepted.add(persistenceId);
     highest.remove(persistenceId);
     incomplete.remove(persistenceId);
+    obsolete.remove(persistenceId);
   }
 
   boolean isAccepted(String persistenceId) {

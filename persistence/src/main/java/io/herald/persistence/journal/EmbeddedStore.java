@@ -301,6 +301,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     damaged
         .all()
         .forEach((id, highest) -> all.put(id, Math.max(highest, highestSequenceNr(slots.get(id)))));
+    all.replaceAll((id, highest) -> damaged.isObsolete(id) ? 0 : highest);
     return all;
   }
 
@@ -377,8 +378,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             persistenceId,
             (id, old) ->
                 new LogSlot(
-                    removal(id, old, true)
-                        .thenApplyAsync(done -> copied(id, filler), COPYING),
+                    removal(id, old, true).thenApplyAsync(done -> copied(id, filler), COPYING),
                     executor));
     return renewed
         .opening()
@@ -624,6 +624,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                           context.compressor().changed(id);
                           purged.complete(done);
                         } else {
+                          damaged.onPurgeFailed(id);
                           purged.completeExceptionally(unwrap(error));
                         }
                       });
@@ -668,7 +669,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
 
   private Done remove(String persistenceId, Optional<EventLog> events, boolean isReplaced) {
     String name = EscapedName.of(persistenceId);
-    FileTask removal = () -> snapshots.exclusively(persistenceId, () -> trash.remove(name, isReplaced));
+    FileTask removal =
+        () -> snapshots.exclusively(persistenceId, () -> trash.remove(name, isReplaced));
     return run(
         () -> {
           if (events.isPresent()) {

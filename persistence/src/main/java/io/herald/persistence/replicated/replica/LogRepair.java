@@ -1,23 +1,22 @@
 package io.herald.persistence.replicated.replica;
 
-import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.NodeClock;
-import java.util.TreeSet;
-import java.util.Set;
-import java.time.Duration;
-import java.util.function.BooleanSupplier;
-import java.util.HashMap;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.RaftBudget;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletionException;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,7 +56,8 @@ public final class LogRepair {
 
   private volatile boolean wantsReplay;
 
-  LogRepair(RunningReplica replica, EntryApplier applier, BooleanSupplier hasRoom, RaftBudget budget) {
+  LogRepair(
+      RunningReplica replica, EntryApplier applier, BooleanSupplier hasRoom, RaftBudget budget) {
     this.replica = replica;
     this.store = replica.store();
     this.group = replica.group();
@@ -95,13 +95,13 @@ public final class LogRepair {
     replica.reportDamage();
     // All replicas repair logs in the same order. Otherwise, two replicas could each wait for
     // the other to repair a different log; see ReplicaQueries.hasLog.
-    for (Map.Entry<String, Long> log : new TreeMap<>(replica.damaged()).entrySet()) {
+    for (String id : new TreeSet<>(replica.damaged().keySet())) {
       synchronized (applier.order()) { // apply no Raft entries while the log is copied
         applier.awaitStore();
+        Long highest = replica.damaged().get(id); // null if a purge or split has intervened
         if (replica.isCopying()
             || replica.isClosed()
-            || !group.keys().test(log.getKey())
-            || !tryRepair(log.getKey(), log.getValue(), sources)) {
+            || (highest != null && !tryRepair(id, highest, sources))) {
           return;
         }
       }
