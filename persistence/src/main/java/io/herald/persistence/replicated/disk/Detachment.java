@@ -316,6 +316,7 @@ public final class Detachment {
       applied(files(group)).lengths().entrySet().stream()
           .filter(log -> identity.current().owns(group, log.getKey()))
           .forEach(log -> store.expect(log.getKey(), log.getValue()));
+      AppliedState.inherited(identity.current(), directory, group).forEach(store::expect);
       replay(group);
     }
   }

@@ -281,6 +281,7 @@ public record StartupDiskCheck(
   private boolean hasLostEntries(DiskIdentity own, int number, Collection<NodeStatus> others)
       throws IOException {
     long last = check(files(own).get(number), id -> own.owns(number, id));
+    AppliedState.inherited(own, settings.directory(), number).forEach(store::expect);
     UUID group = own.map().orElseThrow().group(number).id();
     return Admission.hasLostEntries(
         own.self(), group::equals, own.superseded(number) ? -1 : last, others);

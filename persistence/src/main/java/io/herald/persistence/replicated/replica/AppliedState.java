@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.replica;
 
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.raft.DamagedException;
 import io.herald.persistence.replicated.raft.GroupDirectory;
 import io.herald.persistence.replicated.raft.RaftLogFiles;
@@ -15,7 +16,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
@@ -56,7 +60,39 @@ public record AppliedState(
    * Reads a group's state, if it has one. Throws {@link DamagedException} if the file is corrupt.
    */
   public static AppliedState read(Path group) throws IOException {
-    Path file = file(group);
+    return readFile(file(group));
+  }
+
+  /**
+   * The lengths that a group's logs had when it was split off, if this node has yet to start it.
+   * Empty otherwise, and if they are unreadable.
+   *
+   * @param directory contains the Raft logs of all groups
+   */
+  public static Map<String, Long> inherited(DiskIdentity own, Path directory, int group)
+      throws IOException {
+    List<Path> all = own.directories(directory);
+    OptionalInt parent = own.map().orElseThrow().keys().parent(group);
+    try {
+      return own.founds(group) && parent.isPresent() && read(all.get(group)).index() < 0
+          ? readFile(splitFile(all.get(parent.getAsInt()), own.claim(group).orElseThrow().id()))
+              .lengths()
+          : Map.of();
+    } catch (DamagedException unknown) {
+      return Map.of();
+    }
+  }
+
+  /** Durably records what {@link #inherited} returns, in the directory of the parent group. */
+  static void writeSplit(Path parent, UUID child, Map<String, Long> lengths) throws IOException {
+    new AppliedState(0, 0, lengths, -1, Map.of()).writeFile(splitFile(parent, child));
+  }
+
+  private static Path splitFile(Path parent, UUID child) {
+    return file(parent).resolveSibling("split-" + child);
+  }
+
+  private static AppliedState readFile(Path file) throws IOException {
     if (!FileStatus.exists(file)) {
       return initial();
     }
@@ -90,13 +126,16 @@ public record AppliedState(
 
   /** Replaces the state in a group's directory, atomically and durably. */
   public void write(Path group) throws IOException {
+    writeFile(file(group));
+  }
+
+  private void writeFile(Path file) throws IOException {
     byte[] logs = new Lengths(index, lengths).toBytes();
     ByteBuffer content =
         ByteBuffer.allocate((4 + 2 * termStarts.size()) * Long.BYTES + logs.length);
     content.putLong(0).putLong(term).putLong(index).put(logs).putLong(catchUpIndex);
     termStarts.forEach((each, first) -> content.putLong(each).putLong(first));
     content.putLong(0, checksum(content.array()));
-    Path file = file(group);
     Files.createDirectories(file.getParent());
     PrivateDirectory.replace(file, content.array());
     PrivateDirectory.sync(file.getParent());

@@ -72,7 +72,9 @@ public final class Checkpoints {
    */
   void inheritStore() throws IOException {
     if (AppliedState.read(replica.directory()).index() < 0) {
-      new AppliedState(0, 0, replica.lengths(), -1, Map.of()).write(replica.directory());
+      Map<String, Long> lengths = replica.lengths();
+      replica.damaged().forEach((id, highest) -> lengths.merge(id, highest, Math::max));
+      new AppliedState(0, 0, lengths, -1, Map.of()).write(replica.directory());
     }
   }
 

@@ -14,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -170,13 +171,19 @@ final class EntryApplier {
     // store's health check would be too strict, because it also fails on a slow fsync.
     boolean hasData =
         replica.damaged().keySet().stream().noneMatch(id -> map.keys().groupOf(id) == child);
+    Map<String, Long> lengths = replica.lengths();
+    lengths.keySet().removeIf(id -> map.keys().groupOf(id) != child);
     try {
       store
           .diskTimer()
           .run(
               "recording a split in",
               replica.directory(),
-              () -> identity.update(own -> own.splitting(group.number(), map, hasData)));
+              () -> {
+                // Until the new group has a checkpoint, only this reveals a truncated log.
+                AppliedState.writeSplit(replica.directory(), map.group(child).id(), lengths);
+                identity.update(own -> own.splitting(group.number(), map, hasData));
+              });
     } catch (IOException e) {
       replica.onDiskError(e);
       throw new UncheckedIOException(e);
