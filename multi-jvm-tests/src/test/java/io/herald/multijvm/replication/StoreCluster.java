@@ -321,6 +321,8 @@ final class StoreCluster {
     if (line.contains("No node has an intact replica")) {
       check(ledger.recoveries > 0, "%s", line);
     } else if (moment == Moment.DELETION || (moment == Moment.QUARANTINE && !machine.isHarmed)) {
+      // A crash while a node's only replica is created or deleted looks like the loss of its files.
+      check(moment == Moment.DELETION || line.contains("the Raft logs are missing"), "%s", line);
       Object number = event.getArgumentArray()[0];
       check(
           ledger.groups.stream()

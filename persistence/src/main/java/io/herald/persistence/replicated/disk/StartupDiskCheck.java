@@ -219,7 +219,7 @@ public record StartupDiskCheck(
       throws IOException {
     List<Path> groups = files(own);
     Map<Integer, String> losses = new HashMap<>();
-    if (hasNothing(own)) {
+    if (hasNothing(own) && !wasCopying(groups)) {
       own.claims()
           .keySet()
           .forEach(
@@ -377,6 +377,16 @@ public record StartupDiskCheck(
     } catch (DamagedException mayHaveStarted) {
       return false;
     }
+  }
+
+  /** Whether a crash has interrupted a catch-up, which explains why a new node has no Raft log. */
+  private static boolean wasCopying(List<Path> groups) throws IOException {
+    for (Path group : groups) {
+      if (AppliedState.read(group).isCatchingUp()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Whether this node has no replicas on disk and is not about to bootstrap any. */
