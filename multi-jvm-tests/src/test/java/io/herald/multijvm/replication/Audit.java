@@ -52,13 +52,22 @@ record Audit(StoreCluster cluster) {
         holders += hasIt ? 1 : 0;
       }
       cluster.check(
-          2 * holders > group.members.size(),
+          2 * holders > group.members.size() || isBeingRecovered(group),
           "entry %d of group %d is durable on only %d of %s",
           group.committed(),
           group.number,
           holders,
           group.members);
     }
+  }
+
+  /** The ledger learns of a recovery at the first election, but old replicas are deleted before. */
+  private boolean isBeingRecovered(Group group) {
+    return group.members.stream()
+        .flatMap(member -> cluster.machine(member).stream())
+        .flatMap(machine -> Machine.identity(machine.disk.copy()).map().stream())
+        .flatMap(map -> map.groups().stream())
+        .anyMatch(each -> each.number() == group.number && each.generation() > group.generation);
   }
 
   /**

@@ -42,7 +42,6 @@ final class Ledger implements RaftNetwork.Observer {
     /** Whether a recovery may have rolled it back as far as {@link #committed}. */
     boolean isUncertain;
 
-
     Log(String id) {
       this.id = id;
     }
@@ -78,6 +77,7 @@ final class Ledger implements RaftNetwork.Observer {
   static final class Group {
     final int number;
     final UUID id;
+    final int generation;
     final NavigableMap<Long, Long> terms = new TreeMap<>(); // by the index of a committed entry
     private final Map<Log, NavigableMap<Long, Change>> changes = new HashMap<>(); // by index
     List<RaftMember> members; // committed
@@ -88,6 +88,7 @@ final class Ledger implements RaftNetwork.Observer {
     Group(ClusterMap.Group definition) {
       number = definition.number();
       id = definition.id();
+      generation = definition.generation();
       members = definition.founders();
     }
 
