@@ -249,8 +249,12 @@ public final class DataDirectory implements AutoCloseable {
             StandardOpenOption.WRITE);
     FileLock lock =
         obtained(path, channel, FileSupport.tryLock(channel, path.resolve(LOCK), false));
-    channel.truncate(0);
-    channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+    try {
+      channel.truncate(0);
+      channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+    } catch (IOException e) { // only an error message uses the ID, and a full disk must open
+      LOG.debug("Cannot write the process ID to {}", path.resolve(LOCK), e);
+    }
     return new DataDirectory(path, channel, lock);
   }
 
