@@ -323,7 +323,7 @@ final class RaftContract implements Closeable {
     elect(b); // needs its vote
     assertThat(b.raft().configuration().all()).hasSameElementsAs(ids(a, b, c));
     assertThat(b.raft().configuration().index()).isEqualTo(2);
-    assertThat(b.group.followers()).extracting(Follower::disk).doesNotContain("d");
+    until("it drops the old member", () -> b.group.followers().size() == 2);
     assertThat(b.group.commitIndexes()).doesNotContainKey("d");
   }
 

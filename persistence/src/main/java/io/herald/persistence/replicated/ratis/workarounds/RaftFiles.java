@@ -308,6 +308,9 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       if (isAfterOpen && segment.isOpen()) {
         // Ratis cannot load two open segments. The rename of the first was lost, so the directory
         // was not fsynced since, and no entry of the second was acknowledged.
+        if (segment.first() <= syncedIndex(group)) { // not after a power cut
+          throw new DamagedException(group, segment.first());
+        }
         Files.delete(segment.file());
         continue;
       }

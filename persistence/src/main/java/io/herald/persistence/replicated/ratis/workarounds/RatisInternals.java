@@ -5,6 +5,7 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
@@ -148,10 +149,13 @@ public final class RatisInternals {
    * entry is committed.
    */
   public static void dropFormerMembers(Division own) {
-    // Usually there are none, and the thread that applies entries need not wait for the lock.
-    if (own.getCommitInfos().size() <= own.getRaftConf().getCurrentPeers().size()) {
-      return;
+    if (own.getCommitInfos().size() > own.getRaftConf().getCurrentPeers().size()) {
+      // Ratis can hold the lock while it waits for the calling thread, which applies entries.
+      var unused = CompletableFuture.runAsync(() -> updateSenders(own));
     }
+  }
+
+  private static void updateSenders(Division own) {
     synchronized (own) { // as Ratis does for each change of the members
       RaftConfiguration members = own.getRaftConf();
       try {
