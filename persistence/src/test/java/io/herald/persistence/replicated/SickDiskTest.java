@@ -218,6 +218,28 @@ class SickDiskTest extends ThreeMachines {
   }
 
   @Test
+  void replicasReplayAFailedWriteIfNoOtherNodeCanSupplyIt() throws Exception {
+    storeOn(0, ID, 1, "first");
+    awaitEverywhere("first");
+    stop(2);
+    List<Machine> both = List.of(machines[0], machines[1]);
+    both.forEach(machine -> machine.disk().fullAfter(0));
+
+    var unusedWrite = machines[home(ID)].write(ID, 2, "second");
+    Await.until(
+        "both have failed",
+        () -> both.stream().allMatch(machine -> machine.store().damaged().containsKey(ID)));
+    both.forEach(machine -> machine.disk().fullAfter(Long.MAX_VALUE));
+
+    Await.until(
+        () -> "both are repaired",
+        UNTIL_FIT,
+        () -> both.stream().allMatch(machine -> machine.store().damaged().isEmpty()));
+    both.forEach(machine -> awaitEvents(machine, "first", "second"));
+    store(3, "third");
+  }
+
+  @Test
   void aLeaderWhoseStoreStallsStepsDownIfItCannotTransfer() throws Exception {
     storeOn(0, ID, 1, "first");
     UNWILLING.addAll(List.of(disk(1), disk(2)));
