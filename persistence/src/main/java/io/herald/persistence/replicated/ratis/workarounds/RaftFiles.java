@@ -138,7 +138,8 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     }
     var unused = keepVote(directory);
     Path group = directory.getParent();
-    for (Path changed : List.of(directory, group, group.getParent())) {
+    Path applied = LogProgress.path(group).getParent(); // the log may begin after that checkpoint
+    for (Path changed : List.of(directory, applied, group, group.getParent())) {
       names.sync(changed);
     }
     progress.onSynced(lastIndex(group)); // Ratis acknowledges these entries without another fsync

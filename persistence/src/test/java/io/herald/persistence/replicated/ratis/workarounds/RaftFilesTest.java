@@ -76,7 +76,7 @@ class RaftFilesTest {
     Path open = Files.write(directory.resolve("log_inprogress_9"), entries);
     files.makeDurable();
     assertThat(open).hasBinaryContent(entries);
-    assertThat(synced).containsExactly(directory, group, group.getParent());
+    assertThat(synced).containsExactly(directory, group.resolve("sm"), group, group.getParent());
   }
 
   @Test
