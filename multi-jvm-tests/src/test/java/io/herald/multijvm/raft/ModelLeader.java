@@ -46,9 +46,6 @@ final class ModelLeader {
   private final long electedNanos;
   private final int entriesPerRequest;
 
-  /** Raft allows a leader to commit before its own fsync, although Ratis 3.3.0 waits for it. */
-  private final boolean awaitsOwnFsync;
-
   private final Map<RaftMember, Sender> senders = new LinkedHashMap<>();
   private final Map<Long, CompletableFuture<Done>> proposals = new LinkedHashMap<>();
   private final List<Read> reads = new ArrayList<>();
@@ -69,7 +66,6 @@ final class ModelLeader {
     this.term = replica.term;
     this.electedNanos = host.nanos();
     this.entriesPerRequest = host.simulation().oneOf(3, 50, 1000);
-    this.awaitsOwnFsync = host.simulation().random().nextBoolean();
   }
 
   /** Ratis drops the old members from its first entry, even if their removal is not committed. */
@@ -200,7 +196,7 @@ final class ModelLeader {
 
   private void commit() {
     long from = log.committed + 1;
-    long last = awaitsOwnFsync ? log.flushed : log.next() - 1;
+    long last = log.flushed; // RaftLogBase.updateCommitIndex
     long index = Math.max(from, startIndex) - 1;
     while (index < last && isStored(index + 1)) {
       index++;

@@ -39,7 +39,10 @@ public interface RaftGroup {
   /** Empty unless this replica leads. */
   List<Follower> followers();
 
-  /** The commit index of each member by disk ID, as far as this replica has heard. */
+  /**
+   * The commit index of each member by disk ID, as far as this replica has heard. Even a leader's
+   * never exceeds what it has fsynced, so a shorter log proves that a disk has lost data.
+   */
   Map<String, Long> commitIndexes();
 
   /**
