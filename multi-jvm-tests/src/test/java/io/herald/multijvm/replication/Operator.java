@@ -129,9 +129,11 @@ final class Operator {
       cluster.client.await(
           cluster.audit.open(
               target.copy(),
-              (store, raft) ->
-                  expected.forEach(
-                      each -> cluster.audit.checkHas(store, each, "a restore", isHarmed, false))));
+              (store, raft) -> {
+                store.expectRestored();
+                expected.forEach(
+                    each -> cluster.audit.checkHas(store, each, "a restore", isHarmed, false));
+              }));
     }
   }
 

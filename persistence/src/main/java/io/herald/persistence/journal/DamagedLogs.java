@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import io.herald.cluster.runtime.Incident;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
+import java.util.Collection;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -29,6 +30,9 @@ final class DamagedLogs {
 
   /** The logs whose purge has failed, so that their local length means nothing. */
   private final Set<String> obsolete = ConcurrentHashMap.newKeySet();
+
+  /** The logs from a backup that have not been opened yet. No Raft log has their events. */
+  private final Set<String> restored = ConcurrentHashMap.newKeySet();
 
   DamagedLogs(boolean isReplicated) {
     this.isReplicated = isReplicated;
@@ -94,6 +98,19 @@ final class DamagedLogs {
 
   boolean hasOnlyFailed(String persistenceId) {
     return contains(persistenceId) && !incomplete.contains(persistenceId);
+  }
+
+  void onRestored(Collection<String> persistenceIds) {
+    restored.addAll(persistenceIds);
+  }
+
+  void onOpened(String persistenceId) {
+    restored.remove(persistenceId);
+  }
+
+  /** Whether the Raft log or another replica restores what recovery cuts off a log. */
+  boolean isReplayed(String persistenceId) {
+    return isReplicated && !restored.contains(persistenceId);
   }
 
   /** Fails if a log must not be read. */

@@ -791,6 +791,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return slot != null && slot.isOpen() ? slot.opening().join().view().highestSequenceNr() : 0;
   }
 
+  /**
+   * Declares that the logs come from a backup, so that recovery reports and skips a corrupt record
+   * as on a standalone node, instead of truncating the log there. Blocks.
+   */
+  public void expectRestored() throws IOException {
+    damaged.onRestored(ids());
+  }
+
   /** Sets the sequence number that a log must reach in recovery; otherwise it counts as damaged. */
   public void expect(String persistenceId, long sequenceNr) {
     context.before().expect(persistenceId, sequenceNr);

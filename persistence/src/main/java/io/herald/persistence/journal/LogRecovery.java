@@ -23,6 +23,7 @@ record LogRecovery(
     try {
       EventLog log =
           new LogRecovery(context, persistenceId, directory, wasClosedCleanly).open(expected);
+      context.damaged().onOpened(persistenceId);
       long highest = log.view().highestSequenceNr();
       if (highest < expected) {
         String what = "it ends at event " + highest + " instead of " + expected;
@@ -175,6 +176,7 @@ record LogRecovery(
     private final List<RepairReport> damage = new ArrayList<>(); // since the last good write
     private final List<RepairReport> isolated = new ArrayList<>();
 
+    private final boolean isReplayed = context.damaged().isReplayed(persistenceId);
     private long keptEnd;
     private long keptSequenceNr;
     private boolean endIsUnknown; // the last write is lost or incomplete
@@ -281,7 +283,7 @@ record LogRecovery(
       long writeStart = keptEnd;
       long writeFirst = keptSequenceNr + 1;
       RecordScanner.Found found = scanner.next();
-      while (found != RecordScanner.Found.END && !(context.isReplicated() && !damage.isEmpty())) {
+      while (found != RecordScanner.Found.END && !(isReplayed && !damage.isEmpty())) {
         long before = scanner.lastSequenceNr();
         boolean headerLost = found == RecordScanner.Found.DAMAGE;
         endIsUnknown = headerLost || scanner.header().remaining() > 0;
@@ -320,7 +322,7 @@ record LogRecovery(
     }
 
     private void report(RepairReport.Kind kind, long position, long bytes, long to) {
-      if (context.isReplicated()) {
+      if (isReplayed) {
         return; // nothing is lost: the Raft log will replay these writes
       }
       long from = keptSequenceNr + 1;

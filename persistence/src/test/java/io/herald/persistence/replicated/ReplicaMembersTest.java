@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -93,6 +95,31 @@ class ReplicaMembersTest extends ThreeMachines {
     store(2, "two");
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "two");
+    }
+  }
+
+  @Test
+  void aRestoredStoreLosesOnlyItsCorruptRecord() throws Exception {
+    storeOn(0, ID, 1, "one");
+    store(2, "corrupt");
+    store(3, "three");
+    awaitEvents(machines[0], "one", "corrupt", "three");
+    stopAll();
+    for (String path : List.of("node1", "node2", "node0/raft", "node0/clean")) {
+      delete(path);
+    }
+    byte[] bytes = Files.readAllBytes(log(0));
+    bytes[new String(bytes, StandardCharsets.ISO_8859_1).indexOf("corrupt")] ^= 1;
+    Files.write(log(0), bytes);
+    RestoreMark.write(directory.resolve("node0"));
+
+    start(1);
+    start(2);
+    start(0);
+    awaitAll();
+    store(4, "four");
+    for (Machine machine : machines) {
+      awaitEvents(machine, "one", "three", "four");
     }
   }
 

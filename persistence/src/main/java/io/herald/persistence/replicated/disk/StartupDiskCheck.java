@@ -165,7 +165,11 @@ public record StartupDiskCheck(
     var first = DiskIdentity.of(self, bytesMax);
     if (!store.ids().isEmpty()) {
       DiskIdentity.Cluster founded = awaitSeeds(first, delay);
-      first = first.in(founded.restoredAt(RestoreMark.millis(directory.getParent())));
+      long restoredMillis = RestoreMark.millis(directory.getParent());
+      if (restoredMillis > 0) {
+        store.expectRestored();
+      }
+      first = first.in(founded.restoredAt(restoredMillis));
     }
     Path next = directory.resolveSibling(directory.getFileName() + ".new");
     PrivateDirectory.create(next);
