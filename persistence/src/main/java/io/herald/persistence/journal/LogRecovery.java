@@ -47,9 +47,12 @@ record LogRecovery(
     restoreKeptBatches(files);
     long highest = deletedTo;
     long end = LogFile.HEADER_BYTES;
+    long copiedAfter = 0;
     if (!files.isEmpty()) {
       LogFile newest = files.get(files.size() - 1);
-      highest = Math.max(highest, new TailRecovery(newest).recover());
+      var tail = new TailRecovery(newest);
+      highest = Math.max(highest, tail.recover());
+      copiedAfter = tail.placeholder <= highest ? tail.placeholder : 0;
       end = newest.end();
     }
     long missingTo = files.isEmpty() ? expected : files.get(0).firstSequenceNr() - 1;
@@ -63,6 +66,9 @@ record LogRecovery(
     noteMissingFiles(log, files);
     if (!wasClosedCleanly) {
       makeDurable(log, files);
+    }
+    if (context.isReplicated() && copiedAfter > deletedTo) {
+      log.deleteTo(copiedAfter); // the last step of an interrupted StoreCopy
     }
     return log;
   }
@@ -177,6 +183,7 @@ record LogRecovery(
     private final List<RepairReport> isolated = new ArrayList<>();
 
     private final boolean isReplayed = context.damaged().isReplayed(persistenceId);
+    private long placeholder; // the sequence number of a copy's record for deleted events
     private long keptEnd;
     private long keptSequenceNr;
     private boolean endIsUnknown; // the last write is lost or incomplete
@@ -294,6 +301,9 @@ record LogRecovery(
           insideWrite = insideWrite && !headerLost;
         } else {
           LogRecord.Header header = scanner.header();
+          if (header.isFiller() && header.bodyBytes() == 0) {
+            placeholder = header.sequenceNr();
+          }
           if (!insideWrite) {
             writeStart = scanner.position();
             writeFirst = header.sequenceNr();
