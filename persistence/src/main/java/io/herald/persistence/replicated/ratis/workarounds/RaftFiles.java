@@ -307,12 +307,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     boolean isAfterOpen = false;
     for (Segment segment : withoutLeftovers(segments(group), durable)) {
       if (isAfterOpen && segment.isOpen()) {
-        // Ratis cannot load two open segments. The rename of the first was lost, so the directory
-        // was not fsynced since, and no entry of the second was acknowledged.
-        if (segment.first() <= syncedIndex(group)) { // not after a power cut
-          throw new DamagedException(group, segment.first());
-        }
-        Files.delete(segment.file());
+        discardSecondOpen(group, segment);
         continue;
       }
       isAfterOpen = segment.isOpen();
@@ -344,6 +339,17 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
       throw new DamagedException(group, last + 1);
     }
     return last;
+  }
+
+  /**
+   * Ratis cannot load two open segments. The rename of the first was lost, so the directory was not
+   * fsynced since, and no entry of the second was acknowledged.
+   */
+  private static void discardSecondOpen(Path group, Segment segment) throws IOException {
+    if (segment.first() <= syncedIndex(group)) { // not after a power cut
+      throw new DamagedException(group, segment.first());
+    }
+    Files.delete(segment.file());
   }
 
   /**
