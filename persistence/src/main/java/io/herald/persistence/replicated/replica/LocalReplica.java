@@ -74,6 +74,7 @@ public final class LocalReplica {
       Admission.Step.WAIT; // the last step chosen while there was a leader
   private volatile boolean hasWithdrawn;
   private volatile boolean isSuspended;
+  private volatile boolean isLeaving; // stays set if leave() fails, so that it is repeated
   private long formerBytes; // bytes applied by earlier state machines; guarded by this
   private long updatedNanos = NodeClock.monotonicNanos(); // the last successful update or warning
   private OptionalLong unsavedTerm = OptionalLong.empty(); // at the last call of diskError()
@@ -426,7 +427,7 @@ public final class LocalReplica {
     return switch (next) {
       case STAY, WAIT -> false;
       case COPY -> !isJoined();
-      case PASS -> step != next || identity.current().claim(number).isPresent();
+      case PASS -> step != next || isLeaving || identity.current().claim(number).isPresent();
       case RESIGN, LEAVE -> true;
     };
   }
@@ -512,6 +513,7 @@ public final class LocalReplica {
   /** Deletes this node's replica after it has been removed from the group. */
   public void leave() throws IOException {
     step = Admission.Step.PASS; // set first, or the replica would be reported as lagging
+    isLeaving = true;
     if (isJoined()) {
       LOG.info("This node is no longer a member of Raft group {}; deleting its replica", number);
       stopGroup();
@@ -525,6 +527,7 @@ public final class LocalReplica {
       }
     }
     identity.update(own -> own.releasing(number));
+    isLeaving = false;
   }
 
   /** Asks the leader to add this replica as a member once it has caught up. */
