@@ -285,11 +285,14 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return LogDirectories.persistenceIds(data.journal());
   }
 
+  /** The persistence IDs that have a snapshot directory, even if they have no log. Blocks. */
+  public List<String> idsWithSnapshots() throws IOException {
+    return LogDirectories.persistenceIds(data.snapshots());
+  }
+
   /** The segments that should have log files, according to their {@link LogMarker}s. */
   public List<String> markedSegments() throws IOException {
-    return LogDirectories.persistenceIds(data.snapshots()).stream()
-        .filter(LogMarker::isUsedBy)
-        .toList();
+    return idsWithSnapshots().stream().filter(LogMarker::isUsedBy).toList();
   }
 
   /**

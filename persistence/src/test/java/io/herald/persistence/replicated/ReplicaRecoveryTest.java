@@ -85,6 +85,8 @@ class ReplicaRecoveryTest extends ThreeMachines {
     awaitEvents(machines[2], "one");
     stop(2);
     Path kept = log(2);
+    // An earlier catch-up may have left the snapshots of a log that has since been deleted.
+    Path orphan = Files.createDirectory(directory.resolve("node2/snapshots/cursor|orders|1|0|old"));
     lead(0);
     outrunRaftLogs(MISSED);
     awaitCount(1, MISSED, MISSED_EVENTS);
@@ -100,6 +102,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     storeOn(2, MISSED, MISSED_EVENTS + 1, "last");
     assertThat(machines[2].read(MISSED)).hasSize(MISSED_EVENTS + 1);
     assertThat(machines[2].read(ID)).containsExactly("one");
+    assertThat(orphan).doesNotExist();
     assertThat(Files.isSameFile(kept, original)).as("the log was not replaced").isTrue();
   }
 

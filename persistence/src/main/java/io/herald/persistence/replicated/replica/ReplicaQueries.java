@@ -91,9 +91,8 @@ public final class ReplicaQueries {
     }
     EntryApplier.State now = applier.state();
     NodeRuntime.current().await(now.applying());
-    Set<String> ids = new TreeSet<>(replica.ids());
-    ids.addAll(
-        replica.lengths().keySet()); // a log that is missing locally must not be treated as deleted
+    // A log that is missing locally must not be treated as deleted.
+    Set<String> ids = new TreeSet<>(RunningReplica.allIds(store, isMine));
     pageServedNanos = NodeClock.monotonicNanos();
     replica.measureStore(ids);
     return new Snapshot(

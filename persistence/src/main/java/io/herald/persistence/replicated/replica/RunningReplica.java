@@ -103,6 +103,7 @@ public final class RunningReplica {
   public static Set<String> allIds(EmbeddedStore store, Predicate<String> isMine)
       throws IOException {
     Set<String> all = new HashSet<>(store.ids());
+    all.addAll(store.idsWithSnapshots()); // a crash may leave a snapshot without its log
     all.addAll(store.damaged().keySet());
     all.addAll(store.highestSequenceNrs().keySet());
     all.removeIf(isMine.negate());
