@@ -160,6 +160,11 @@ record Audit(StoreCluster cluster) {
     DiskIdentity identity = Machine.identity(image);
     for (Group group : cluster.ledger.groups) {
       Optional<Claim> claim = identity.claim(group.number).filter(own -> own.id().equals(group.id));
+      cluster.check(
+          claim.isEmpty() || identity.covering(group.number).isEmpty(),
+          "two replicas on %s claim the logs of group %d",
+          machine,
+          group.number);
       if (claim.isPresent() && group.members.contains(machine.member)) {
         try {
           boolean inherits =

@@ -1,5 +1,6 @@
 package io.herald.multijvm.replication;
 
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.multijvm.replication.Ledger.Group;
 import io.herald.multijvm.simulation.SimulatedDisk;
@@ -19,6 +20,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 
 /**
@@ -58,6 +60,7 @@ final class Faults {
   private Harm harm = Harm.NONE;
   private Machine failing; // null unless the round has DISK_ERRORS
   private boolean aimsAtMove;
+  private boolean aimsAtSplit;
   private int shots; // how many more faults may be aimed
 
   Faults(StoreCluster cluster) {
@@ -97,9 +100,18 @@ final class Faults {
     harm = chosen;
     if (harm == Harm.ROLLED_BACK_DISK) {
       rollBack(cluster.any(cluster.machines));
+    } else if (harm == Harm.NONE && cluster.ledger.assignment != null) {
+      timeOutProposal(cluster.any(cluster.machines).node);
+    } else if (harm == Harm.LOST_NODE && cluster.machines.size() == 3) {
+      backUpIsolatedLeader(cluster.any(cluster.machines));
+    } else if (harm == Harm.DISASTER
+        && cluster.seeds().size() < cluster.machines.size()
+        && random.nextBoolean()) {
+      wipeSeeds();
     }
     shots = random.nextInt(8);
     aimsAtMove = true;
+    aimsAtSplit = true;
     Machine old = cluster.any(cluster.machines);
     if (changesNodes) {
       cluster.growTo(Math.min(NODES_MAX, cluster.machines.size() + simulation.oneOf(1, 1, 1, 2)));
@@ -130,9 +142,14 @@ final class Faults {
       case DISK_ERRORS -> failDisk(failing);
       case DISASTER -> causeDisaster();
       case CORRUPT_STORE ->
-          corrupt(machine, random.nextInt(5) == 0 ? "snapshots" : "journal", ".*\\.(log|snap)")
-              && readWhileAlone(machine);
-      case CORRUPT_RAFT_LOG -> corrupt(machine, StoreNode.RAFT, "log_.*|applied");
+          random.nextInt(3) > 0
+              ? corruptLatest(machine, "journal/.*log")
+              : corrupt(machine, random.nextInt(5) == 0 ? "snapshots/.*snap" : "journal/.*log")
+                  && readWhileAlone(machine);
+      case CORRUPT_RAFT_LOG ->
+          random.nextInt(3) > 0
+              ? corruptLatest(machine, "raft/.*/log_inprogress.*")
+              : corrupt(machine, "raft/.*/(log_.*|applied)");
       case WIPED_DISK -> wipe(machine);
       case LOST_NODE -> lose(machine);
     };
@@ -149,6 +166,16 @@ final class Faults {
   }
 
   void aimAt(Moment moment, Machine subject) {
+    if (moment == Moment.SPLITTING && aimsAtSplit) {
+      aimsAtSplit = false;
+      if (failing != null) {
+        failStore(failing);
+      } else if (random.nextInt(3) == 0) { // it may skip the split in a catch-up
+        Machine member = cluster.any(others(subject));
+        cutPower(member);
+        keepDown(member, 14 * SECOND);
+      }
+    }
     if (shots > 0
         && targets.contains(moment)
         && random.nextInt(moment == Moment.ELECTION ? 10 : 2) == 0) {
@@ -190,8 +217,7 @@ final class Faults {
       machine.disk.fail(EnumSet.of(Call.WRITE, Call.FSYNC), Errno.EIO, 100, false);
       undo(15 * SECOND, machine.disk::repair);
     } else {
-      machine.downUntil = cluster.now() + lasting(12 * SECOND);
-      cluster.client.after(0, machine::kill);
+      cluster.client.after(0, () -> keepDown(machine, 12 * SECOND));
     }
     cluster.machines.stream()
         .filter(it -> it.address.equals(target))
@@ -206,6 +232,7 @@ final class Faults {
     shots = 0;
     failing = null;
     aimsAtMove = false;
+    aimsAtSplit = false;
     cluster.machines.forEach(machine -> machine.disk.crashAt(0));
   }
 
@@ -225,8 +252,16 @@ final class Faults {
   // Processes
 
   private void kill(Machine machine) {
+    keepDown(machine, duration());
+  }
+
+  private void keepDown(Machine machine, long nanos) {
     machine.kill();
-    machine.downUntil = cluster.now() + lasting(duration());
+    machine.downUntil = cluster.now() + lasting(nanos);
+  }
+
+  private List<Machine> others(Machine machine) {
+    return cluster.machines.stream().filter(other -> other != machine).toList();
   }
 
   private boolean stop(Machine machine) {
@@ -264,6 +299,32 @@ final class Faults {
           };
     }
     return machine.isRunning();
+  }
+
+  /** Lets a change fail, and then commit in the same term. */
+  private void timeOutProposal(StoreNode node) {
+    long nanos = Timeouts.RAFT_COMMIT.toNanos() + 5 * SECOND;
+    cluster.count("proposal timeout");
+    node.beforeProposal =
+        () -> {
+          node.beforeProposal = () -> {};
+          node.host.pause(lasting(nanos));
+        };
+    cluster.pass(nanos + 2 * SECOND);
+  }
+
+  /** An isolated node cannot know whether it still leads, so its backup must wait. */
+  private void backUpIsolatedLeader(Machine machine) {
+    cluster.isWriting = false; // Raft confirms a leader only for the first read after a write
+    cluster.operator.moveAllTo(machine);
+    cluster.pass(SECOND / 2);
+    cluster.operator.startBackup(machine, 0);
+    cluster.pass(SECOND / 10);
+    cluster.note("FAULT isolates %s before a backup", machine);
+    isolate(machine, 2 * SECOND);
+    cluster.operator.startBackup(machine, cluster.now() + 2 * SECOND);
+    cluster.pass(SECOND);
+    cluster.isWriting = true;
   }
 
   // Links
@@ -319,12 +380,7 @@ final class Faults {
   /** Lets a node find its damage while no other node can repair it. */
   private boolean readWhileAlone(Machine machine) {
     if (machine.isRunning()) {
-      for (Machine other : cluster.machines) {
-        if (other != machine) {
-          other.kill();
-          other.downUntil = cluster.now() + lasting(6 * SECOND);
-        }
-      }
+      others(machine).forEach(other -> keepDown(other, 6 * SECOND));
       cluster.ledger.logs.forEach(machine.node.topics::read);
     }
     return true;
@@ -340,10 +396,20 @@ final class Faults {
         calls, cluster.any(List.of(Errno.values())), simulation.oneOf(2, 20, 100), true);
     if (random.nextInt(3) == 0) {
       machine.disk.failOnly(random.nextInt(1, 20));
+    } else if (random.nextInt(3) == 0) {
+      machine.disk.failOnlyIn("journal");
     }
     cluster.note("%s fails at %s", machine, calls);
     undo(duration(), machine.disk::repair);
     return true;
+  }
+
+  /** Damages a replica and prevents its repair, while its Raft log continues to grow. */
+  private void failStore(Machine machine) {
+    cluster.note("FAULT fails the fsyncs in the store of %s", machine);
+    machine.disk.fail(EnumSet.of(Call.FSYNC), Errno.EIO, 100, false);
+    machine.disk.failOnlyIn("journal");
+    undo(15 * SECOND, machine.disk::repair);
   }
 
   private boolean fillDisk(Machine machine) {
@@ -357,40 +423,92 @@ final class Faults {
   }
 
   /** Changes a byte, and restarts the node later, so that the damage is found in this round. */
-  private boolean corrupt(Machine machine, String directory, String names) {
+  private boolean corrupt(Machine machine, String paths) {
+    List<Path> files = files(machine, paths);
+    if (!files.isEmpty()) {
+      flip(machine, cluster.any(files), bytes -> random.nextInt(bytes.length));
+      undo(simulation.oneOf(0, 8, 8, 20) * SECOND, () -> kill(machine));
+    }
+    return !files.isEmpty();
+  }
+
+  /**
+   * Corrupts the last record of each file, which resembles a torn write. Then only this node and
+   * one that lacks those records run for a while, so they must not elect a leader without them.
+   */
+  private boolean corruptLatest(Machine machine, String paths) {
+    cluster.pass(Math.max(0, end - cluster.now()) + 2 * SECOND);
+    Machine lagging = cluster.any(others(machine));
+    keepDown(lagging, 10 * SECOND);
+    cluster.pass(10 * SECOND - 1);
+    cutPower(machine);
+    cluster.machines.forEach(it -> keepDown(it, it == machine || it == lagging ? 0 : 15 * SECOND));
+    files(machine, paths).forEach(file -> flip(machine, file, Faults::inLastRecord));
+    cluster.count("corruption while a node lags");
+    cluster.pass(10 * SECOND);
+    return true;
+  }
+
+  private static int inLastRecord(byte[] bytes) {
+    int last = bytes.length - 1;
+    while (last > 0 && bytes[last] == 0) {
+      last--;
+    }
+    return Math.max(0, last - 5);
+  }
+
+  private static List<Path> files(Machine machine, String paths) {
     Path root = machine.disk.copy().path();
-    try (Stream<Path> all = Files.walk(root)) {
-      List<Path> files =
-          all.filter(file -> file.startsWith(root.resolve(directory)))
-              .filter(file -> file.getFileName().toString().matches(names))
-              .sorted()
-              .toList();
-      Path file = files.isEmpty() ? null : cluster.any(files);
-      if (file == null || Files.size(file) == 0) {
-        return false;
-      }
-      machine.isHarmed = true;
-      cluster.note("%s is corrupted", file);
-      machine.disk.corrupt(
-          machine.disk.path().resolve(root.relativize(file).toString()),
-          random.nextLong(Files.size(file)));
+    try (Stream<Path> all =
+        Files.find(root, 9, (file, it) -> it.isRegularFile() && it.size() > 0)) {
+      return all.filter(file -> root.relativize(file).toString().matches(paths)).sorted().toList();
     } catch (IOException unexpected) {
       throw new UncheckedIOException(unexpected);
     }
-    undo(simulation.oneOf(0, 8, 8, 20) * SECOND, () -> kill(machine));
-    return true;
+  }
+
+  private void flip(Machine machine, Path copy, ToIntFunction<byte[]> offset) {
+    machine.isHarmed = true;
+    cluster.note("%s is corrupted", copy);
+    try {
+      machine.disk.corrupt(
+          machine.disk.path().resolve(copy.toString()),
+          offset.applyAsInt(Files.readAllBytes(copy)));
+    } catch (IOException unexpected) {
+      throw new UncheckedIOException(unexpected);
+    }
   }
 
   /** Only a running leader can detect this, so nothing else fails meanwhile; see "Known gaps". */
   private void rollBack(Machine machine) {
     SimulatedDisk old = machine.disk.copy();
-    cluster.pass(8 * SECOND);
+    long acknowledged = committedWith(machine);
+    cluster.pass(6 * SECOND);
+    boolean losesEntries = committedWith(machine) > acknowledged;
+    cluster.pass(2 * SECOND);
     cluster.note("FAULT rolls back the disk of %s", machine);
 
     machine.replaceDisk(old);
     machine.isHarmed = true;
-
+    machine.hasQuarantined = false;
     cluster.pass(2 * SECOND);
+    cluster.check(machine.hasQuarantined || !losesEntries, "%s trusts its old disk", machine);
+  }
+
+  private long committedWith(Machine machine) {
+    return cluster.ledger.groups.stream()
+        .filter(group -> group.members.contains(machine.member))
+        .mapToLong(Group::committed)
+        .sum();
+  }
+
+  /** The other nodes must contact the seeds in time, so nothing else fails meanwhile. */
+  private void wipeSeeds() {
+    cluster.note("FAULT wipes all seeds");
+    cluster.seeds().forEach(seed -> seed.replaceDisk(cluster.newDisk()));
+    harm = Harm.NONE; // this is the disaster
+    cluster.operator.mayRecover = true;
+    cluster.pass(10 * SECOND);
   }
 
   private boolean wipe(Machine machine) {
@@ -406,7 +524,7 @@ final class Faults {
     return true;
   }
 
-  /** Destroys two or three disks. The first seed survives, so no second cluster may form. */
+  /** Destroys two or three disks. The first seed is only offline, so no new cluster may form. */
   private boolean causeDisaster() {
     List<Machine> others = new ArrayList<>(cluster.machines.subList(1, cluster.machines.size()));
     for (int n = Math.min(others.size(), simulation.oneOf(2, 2, 3)); n > 0; n--) {
@@ -414,6 +532,8 @@ final class Faults {
       cluster.note("%s is destroyed", victim);
       var unused = random.nextBoolean() ? wipe(victim) : lose(victim);
     }
+    cutPower(cluster.machines.get(0)); // so that it needs its Raft log
+    keepDown(cluster.machines.get(0), simulation.oneOf(1, 20) * SECOND);
     cluster.operator.mayRecover = true;
     return true;
   }

@@ -112,6 +112,7 @@ final class Ledger implements RaftNetwork.Observer {
   final List<Group> groups = new ArrayList<>();
 
   Assignment assignment; // the last committed one; null before the first
+  List<RaftMember> removed = List.of();
   int recoveries;
   private final StoreCluster cluster;
   private final Set<UUID> superseded = new HashSet<>();
@@ -129,6 +130,13 @@ final class Ledger implements RaftNetwork.Observer {
       }
     }
     logs.add(new Log("topic|orders"));
+  }
+
+  /** Adds logs that all belong to one group. */
+  void addChannels(int count) {
+    for (int n = 0; n < count; n++) {
+      logs.add(new Log("cursor|orders|1|0|channel" + n));
+    }
   }
 
   Group groupOf(Log log) {
@@ -199,14 +207,19 @@ final class Ledger implements RaftNetwork.Observer {
       superseded.add(groups.remove(groups.size() - 1).id); // only the lost nodes knew of this split
       keys = map.keys();
     }
+    var group = new Group(definition);
     for (Log log : logs) {
       if (groupOf(log) == old) {
         var nothing = new Change(log, 0, Content.EMPTY, Content.EMPTY, null);
         log.rollBack(old.changeAt(log, old.survived).orElse(nothing));
+        group.changesOf(log).put(0L, log.committed);
       }
     }
-    groups.set(old.number, new Group(definition));
+    groups.set(old.number, group);
     recoveries++;
+    cluster
+        .machine(group.members.get(0))
+        .ifPresent(founder -> cluster.onMoment(Moment.RECOVERED, founder));
   }
 
   @Override
@@ -271,6 +284,7 @@ final class Ledger implements RaftNetwork.Observer {
     if (group.number == KeySpace.METADATA) {
       Assignment before = assignment;
       assignment = map.assignment();
+      removed = map.removed();
       for (Group each : before == null ? List.<Group>of() : groups) {
         for (Endpoint node : assignment.of(each.number)) {
           if (!before.of(each.number).isEmpty() && !before.of(each.number).contains(node)) {

@@ -19,6 +19,7 @@ final class Machine {
   RaftMember member; // null until Raft has started on this disk
   long downUntil;
   long frozenUntil;
+  boolean hasQuarantined;
 
   /** Whether its disk has ever failed or lost data, so that it may report damage. */
   boolean isHarmed;

@@ -7,6 +7,7 @@ import java.util.stream.Stream;
 enum Moment {
   ELECTION(null),
   NEW_MEMBERS(null),
+  RECOVERED(null),
   SPLITTING("Splitting Raft group"),
   SPLIT("has split off group"),
   CATCHING_UP("is catching up from"),

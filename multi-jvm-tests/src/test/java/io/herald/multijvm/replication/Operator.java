@@ -31,6 +31,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -70,7 +71,7 @@ final class Operator {
       case 5 -> start("mistaken recovery", node -> recoverByMistake(node, machine));
       default -> {
         cluster.growTo(Math.min(7, 4 + removing.size()));
-        remove(machine, cluster.random.nextInt(4) == 0);
+        remove(machine, cluster.random.nextInt(3) == 0);
       }
     }
   }
@@ -108,6 +109,15 @@ final class Operator {
     }
   }
 
+  void startBackup(Machine machine, long earliestEnd) {
+    start(
+        "backup",
+        any -> {
+          backUp(machine.node, cluster.newDisk());
+          cluster.check(cluster.now() >= earliestEnd, "%s has taken a backup alone", machine);
+        });
+  }
+
   /** Restores a backup, and checks that it has everything that was acknowledged before it began. */
   private void backUp(StoreNode node, SimulatedDisk target) throws Exception {
     List<Change> expected = cluster.ledger.logs.stream().map(log -> log.acknowledged).toList();
@@ -141,17 +151,28 @@ final class Operator {
     var unused = node.ask(service -> node.store.persistenceIds());
   }
 
+  void moveAllTo(Machine target) {
+    for (Machine machine : cluster.running()) {
+      forEachLed(
+          machine,
+          shard -> any -> machine.node.ask(it -> it.leadership().transfer(shard, target.address)));
+    }
+  }
+
   void moveAwayAndBack(Machine home) {
     List<Machine> others = cluster.running();
+    forEachLed(home, shard -> any -> moveAwayAndBack(shard, home, others));
+  }
+
+  private void forEachLed(Machine home, IntFunction<Command> transfer) {
     for (int n = 0; home.isRunning() && n < home.node.service.leadership().shards(); n++) {
-      int shard = n;
       if (home.node
           .service
           .leadership()
-          .leader(shard)
+          .leader(n)
           .filter(it -> it.node().equals(home.address))
           .isPresent()) {
-        start("transfer", any -> moveAwayAndBack(shard, home, others));
+        start("transfer", transfer.apply(n));
       }
     }
   }
@@ -199,6 +220,9 @@ final class Operator {
             }
             if (progress[0].remainingReplicas() == 0) {
               onRemoved(machine, disk);
+            } else if (!isLeaving(disk)) {
+              var unused = attempt("removal query", node -> node.ask(it -> it.removal(disk)));
+              cluster.check(!isLeaving(disk), "a query has restarted the removal of %s", disk);
             }
           }
           removing.remove(machine);
@@ -251,10 +275,17 @@ final class Operator {
       return;
     }
     leaving.forEach(machine -> remove(machine, false));
+    for (Machine machine : cluster.running()) { // its command may have missed the end
+      if (cluster.ledger.removed.contains(machine.member) && !removing.contains(machine)) {
+        onRemoved(machine, machine.member);
+      }
+    }
     if (mayRecover
         && !isRecovering
         && cluster.running().stream().anyMatch(Operator::reportsUnavailableGroup)) {
       isRecovering = true;
+      Machine mistaken = cluster.any(cluster.running());
+      start("mistaken recovery", node -> recoverByMistake(node, mistaken));
       start("recovery", this::recover);
     }
     lost.removeIf(
@@ -285,7 +316,13 @@ final class Operator {
   private void recover(StoreNode node) throws Exception {
     try {
       cluster.audit.recordSurvivors();
-      List<Machine> named = List.copyOf(lost);
+      List<Machine> named = // a disk that the cluster has never seen may join as a new node
+          lost.stream()
+              .filter(
+                  machine ->
+                      cluster.ledger.groups.stream()
+                          .anyMatch(group -> group.members.contains(machine.member)))
+              .toList();
       Set<Endpoint> addresses = lostAddresses();
       RecoveryReport report = node.ask(service -> service.recover(addresses, false));
       cluster.note("%s", report);
@@ -365,7 +402,7 @@ final class Operator {
     for (Machine machine : cluster.running()) {
       StoreNode node = machine.node;
       ReplicaReport report = node.call(() -> node.service.compareReplicas(true));
-      for (int n = 0; n < 300 && !report.isComplete(); n++) {
+      for (int n = 0; n < 10 * cluster.ledger.logs.size() && !report.isComplete(); n++) {
         cluster.pass(SECOND / 5);
         report = node.call(() -> node.service.compareReplicas(false));
       }

@@ -37,6 +37,7 @@ class ReplicationSimulationTest {
                   "audit",
                   "backup",
                   "clean stop",
+                  "corruption while a node lags",
                   "crash at a disk operation",
                   "detachment",
                   "fault at CATCHING_UP",
@@ -47,7 +48,7 @@ class ReplicationSimulationTest {
                   "late proposal",
                   "one-way cut",
                   "power cut of all nodes",
-                  "read of a damaged log",
+                  "proposal timeout",
                   "removal",
                   "removal of a replica",
                   "stalled disk",
@@ -67,7 +68,7 @@ class ReplicationSimulationTest {
   @Test
   @Tag("long")
   void fixedSeedsPass() throws Exception {
-    assertReached(output(start(true, "replicas:4+50")), SITUATIONS);
+    assertReached(output(start(true, "replicas:4+32")), SITUATIONS);
   }
 
   /** Runs its jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */

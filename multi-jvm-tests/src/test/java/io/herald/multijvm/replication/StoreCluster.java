@@ -71,7 +71,7 @@ final class StoreCluster {
   private final int zones;
   private final int seeds;
   private final int keptLogBytes;
-  private final int catchUpRate;
+  private int catchUpRate;
   private final boolean rejoins;
   private long serial;
   private int ticks;
@@ -95,6 +95,10 @@ final class StoreCluster {
 
   /** Throws an AssertionError if a check fails. */
   void run(long seed) throws Exception {
+    if (seed % 48 == 13) { // a wiped disk then needs several requests to catch up
+      ledger.addChannels(300);
+      catchUpRate = 100_000 << 10;
+    }
     growTo(simulation.oneOf(3, 3, 3, 3, 4, 5));
     tick();
     if (random.nextInt(4) == 0) {
@@ -167,6 +171,10 @@ final class StoreCluster {
     return machines.stream().filter(Machine::isRunning).toList();
   }
 
+  List<Machine> seeds() {
+    return machines.stream().limit(seeds).toList();
+  }
+
   SimulatedDisk newDisk() {
     return new SimulatedDisk(simulation, "disk" + nextSerial(), DISK_BYTES);
   }
@@ -188,7 +196,7 @@ final class StoreCluster {
         machine.address,
         machine.zone,
         machine.address,
-        machines.stream().limit(seeds).map(each -> each.address).toList(),
+        seeds().stream().map(each -> each.address).toList(),
         machine.disk.path().resolve(StoreNode.RAFT),
         Duration.ofSeconds(3),
         replaceAfter,
@@ -258,7 +266,7 @@ final class StoreCluster {
   /** Checks that a working replica is removed only while three intact ones stay. */
   void onChangeRequested(Machine caller, UUID id, List<RaftMember> from, List<RaftMember> to) {
     boolean resigns = !to.contains(caller.member) && !caller.node.raft.has(id);
-    if (from.size() > to.size()
+    if (from.stream().map(RaftMember::node).distinct().count() > to.size()
         && !resigns
         && now() - caller.frozenUntil > STALE
         && ledger.group(id).isPresent()) {
@@ -337,7 +345,9 @@ final class StoreCluster {
 
   void onMoment(Moment moment, Machine machine) {
     count(moment.name());
-    if (EnumSet.of(Moment.SPLIT, Moment.CAUGHT_UP, Moment.NEW_MEMBERS, Moment.REPAIRED)
+    machine.hasQuarantined |= moment == Moment.QUARANTINE;
+    if (EnumSet.of(
+            Moment.SPLIT, Moment.CAUGHT_UP, Moment.NEW_MEMBERS, Moment.REPAIRED, Moment.RECOVERED)
         .contains(moment)) {
       client.after(0, () -> audit.checkReplicas(machine));
     } else if (moment == Moment.DELETION) {
@@ -361,6 +371,7 @@ final class StoreCluster {
         if (obstacle.isEmpty()) {
           break;
         }
+        note("the replicas differ: %s", obstacle.get());
       }
       calmSince = obstacle.isEmpty() ? calmSince : now();
       check(

@@ -9,8 +9,10 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.SimulatedLogs;
 import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.LogPosition;
 import io.herald.persistence.replicated.raft.RaftGroup;
 import io.herald.persistence.replicated.raft.RaftListener;
+import io.herald.persistence.replicated.raft.RaftLog;
 import io.herald.persistence.replicated.raft.RaftNode;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
@@ -173,10 +175,17 @@ final class StoreNode {
   }
 
   private RaftListener spyOnGroup(RaftListener listener) {
-    Spy proposals =
+    Spy calls =
         (method, arguments) -> {
           if (method.equals("propose")) {
             beforeProposal.run();
+          } else if (method.equals("purge")) {
+            long durable = listener.durable().orElse(LogPosition.NONE).index();
+            cluster.check(
+                (long) arguments[0] <= durable,
+                "%s purges entries after %d, which are not durable in its store",
+                machine,
+                durable);
           }
         };
     return spy(
@@ -184,7 +193,7 @@ final class StoreNode {
         listener,
         (method, arguments) -> {
           if (method.equals("onOpen")) {
-            arguments[0] = spy(RaftGroup.class, (RaftGroup) arguments[0], proposals);
+            arguments[0] = spy(RaftGroup.class, (RaftGroup) arguments[0], calls);
           }
         });
   }
@@ -194,7 +203,8 @@ final class StoreNode {
         (proxy, method, arguments) -> {
           spy.onCall(method.getName(), arguments);
           try {
-            return method.invoke(target, arguments);
+            Object result = method.invoke(target, arguments);
+            return result instanceof RaftLog log ? spy(RaftLog.class, log, spy) : result;
           } catch (InvocationTargetException failure) {
             throw failure.getCause();
           }

@@ -82,6 +82,7 @@ public final class SimulatedDisk {
   private int changesToCrash; // 0 = never
   private long capacity;
   private Set<Call> failingCalls = Set.of();
+  private String failingDirectory = "";
   private Errno errno = Errno.EIO;
   private int failingPercent;
   private int callsToFailure; // for a single failure; 0 = none
@@ -193,10 +194,16 @@ public final class SimulatedDisk {
    */
   public void fail(Set<Call> calls, Errno error, int percent, boolean dropsCache) {
     failingCalls = calls;
+    failingDirectory = "";
     errno = error;
     mayDropCache = dropsCache;
     failingPercent = percent;
     callsToFailure = 0;
+  }
+
+  /** Limits the failures to a subdirectory of {@link #path}. */
+  public void failOnlyIn(String directory) {
+    failingDirectory = path.resolve(directory).toString();
   }
 
   /** Makes only one of the next failing calls fail, counted from 1. */
@@ -248,7 +255,7 @@ public final class SimulatedDisk {
     if (changesToCrash > 0 && CHANGES.contains(call) && --changesToCrash == 0) {
       crash.run();
     }
-    if (failingCalls.contains(call) && failsNow()) {
+    if (failingCalls.contains(call) && file.toString().startsWith(failingDirectory) && failsNow()) {
       onFailure.accept(call);
       throw (call == Call.FSYNC ? Errno.EIO : errno).of(file);
     }
