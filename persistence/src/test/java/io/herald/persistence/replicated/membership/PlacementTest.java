@@ -9,9 +9,11 @@ import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.IntSummaryStatistics;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -112,6 +114,32 @@ class PlacementTest {
         assertSpread();
       }
     }
+  }
+
+  /** Traffic is spread evenly over the keys, so a node's share of them is its share of the load. */
+  @Test
+  void aClusterGrowsToManyNodesInThreeZonesAndRepairsItself() {
+    cluster = new SurveyedCluster("abc");
+    for (int size : List.of(6, 15, Volume.of(24, 102, 102))) {
+      cluster.add("abc".repeat((size - cluster.zones.size()) / 3));
+      cluster.settle();
+      assertFair();
+      assertSpread();
+      KeySpace keys = cluster.map.keys();
+      Map<RaftMember, Long> shares =
+          IntStream.range(0, 192) // as many keys as the largest cluster needs for even groups
+              .mapToObj(key -> cluster.members.get(keys.groupOf(key)))
+              .flatMap(List::stream)
+              .collect(Collectors.groupingBy(member -> member, Collectors.counting()));
+      assertThat(shares.values()).allMatch(share -> share <= 1.25 * 3 * 192 / size);
+    }
+
+    cluster.lose(11, 14, 17); // in one zone
+    cluster.settle();
+    assertThat(cluster.members)
+        .allMatch(
+            group -> group.stream().noneMatch(any -> cluster.silences.containsKey(any.node())));
+    assertSpread();
   }
 
   @Test
