@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "3772f10dfbd3a4857c558fd509cf70bbfed3bf4e";
+  private static final String COMMIT = "7dcc019251df8222cce15bd089bd3aa35efc1804";
 
   private static final List<String> MODULES =
       List.of(
