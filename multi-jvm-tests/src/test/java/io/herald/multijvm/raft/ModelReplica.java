@@ -669,17 +669,23 @@ final class ModelReplica implements RaftGroup {
                           && log != null
                           && log.lastEntry().orElse(LogPosition.NONE).term() >= itsTerm;
                   Reply reply = catchUp(sender, itsTerm, first, members);
-                  if (isStale) {
-                    return reply;
+                  if (!isStale) {
+                    adopt(members);
                   }
-                  boolean isKnown = members.equals(configuration());
-                  configurations.tailMap(members.index(), true).clear();
-                  configure(members);
-                  if (!isKnown) {
-                    log.store(Entry.of(0, members));
+                  if (reply.outcome() != Outcome.CATCHING_UP) {
+                    RaftFiles.syncConfiguration(directory);
                   }
                   return reply;
                 }));
+  }
+
+  private void adopt(Configuration members) {
+    boolean isKnown = members.equals(configuration());
+    configurations.tailMap(members.index(), true).clear();
+    configure(members);
+    if (!isKnown) {
+      log.store(Entry.of(0, members));
+    }
   }
 
   private Reply catchUp(RaftMember sender, long itsTerm, long first, Configuration members)

@@ -11,6 +11,7 @@ import io.herald.persistence.replicated.ratis.transport.RaftConnections.Kind;
 import io.herald.persistence.replicated.ratis.workarounds.AppenderCalls;
 import io.herald.persistence.replicated.ratis.workarounds.IncomingRequests;
 import io.herald.persistence.replicated.ratis.workarounds.Nomination;
+import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
 import io.herald.persistence.replicated.ratis.workarounds.RatisInternals;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -31,6 +32,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.proto.RaftProtos.RaftClientReplyProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
@@ -473,8 +475,13 @@ public final class RaftTransport
 
   private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
-    return incoming.inOrder(
-        own, () -> server.installSnapshot(RatisInternals.withoutStaleMembers(own, request)));
+    InstallSnapshotReplyProto reply =
+        incoming.inOrder(
+            own, () -> server.installSnapshot(RatisInternals.withoutStaleMembers(own, request)));
+    if (reply.getResult() != InstallSnapshotResult.IN_PROGRESS) {
+      RaftFiles.syncConfiguration(own.getRaftStorage().getStorageDir().getRoot().toPath());
+    }
+    return reply;
   }
 
   private StartLeaderElectionReplyProto stand(StartLeaderElectionRequestProto request)

@@ -184,6 +184,14 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     }
   }
 
+  /**
+   * Fsyncs the name of the configuration that Ratis has stored during a catch-up. A replica without
+   * one rejects every candidate, although its leader may already have made it a member.
+   */
+  public static void syncConfiguration(Path group) throws IOException {
+    PrivateDirectory.sync(current(group));
+  }
+
   /** The configuration that Ratis keeps outside a group's log; empty if there is none. */
   public static Optional<LogEntryProto> configuration(Path group) throws IOException {
     Path file = current(group).resolve(CONFIGURATION);
