@@ -34,7 +34,7 @@ final class Faults {
   /** What happens to the disks' data in a round. Herald promises to survive one at a time. */
   enum Harm {
     NONE,
-    /** Only one disk has them; see "Known gaps" in docs/reliability.md. */
+    /** One or two disks have them. */
     DISK_ERRORS,
     DISASTER,
     CORRUPT_STORE,
@@ -59,6 +59,7 @@ final class Faults {
   private final Set<Moment> targets = EnumSet.noneOf(Moment.class);
   private Harm harm = Harm.NONE;
   private Machine failing; // null unless the round has DISK_ERRORS
+  private Machine alsoFailing; // may be the same machine
   private boolean aimsAtMove;
   private boolean aimsAtSplit;
   private int shots; // how many more faults may be aimed
@@ -79,8 +80,8 @@ final class Faults {
     always("bad network", machine -> degradeNetwork());
     kinds.add(new Kind("stop", this::stop));
     kinds.add(new Kind("late proposal", this::delayProposal));
-    kinds.add(new Kind("disk errors", any -> failDisk(failing)));
-    kinds.add(new Kind("full disk", any -> fillDisk(failing)));
+    kinds.add(new Kind("disk errors", any -> failDisk(anyFailing())));
+    kinds.add(new Kind("full disk", any -> fillDisk(anyFailing())));
     kinds.removeIf(kind -> random.nextBoolean() && !kind.name.equals("kill"));
     Stream.of(Moment.values()).filter(any -> random.nextBoolean()).forEach(targets::add);
   }
@@ -119,6 +120,8 @@ final class Faults {
     if (harm == Harm.DISK_ERRORS) {
       failing = random.nextInt(5) == 0 ? cluster.any(cluster.machines) : old;
       failing.isHarmed = true;
+      alsoFailing = random.nextBoolean() ? failing : cluster.any(cluster.machines.subList(0, 3));
+      alsoFailing.isHarmed = true;
     }
     int steps = random.nextInt(3, 14);
     int harmful = random.nextInt(steps);
@@ -139,7 +142,7 @@ final class Faults {
   private boolean doHarm(Machine machine) {
     return switch (harm) {
       case NONE, ROLLED_BACK_DISK -> true;
-      case DISK_ERRORS -> failDisk(failing);
+      case DISK_ERRORS -> failing == alsoFailing ? failDisk(failing) : failTwoStores();
       case DISASTER -> causeDisaster();
       case CORRUPT_STORE ->
           random.nextInt(3) > 0
@@ -410,6 +413,23 @@ final class Faults {
     machine.disk.fail(EnumSet.of(Call.FSYNC), Errno.EIO, 100, false);
     machine.disk.failOnlyIn("journal");
     undo(15 * SECOND, machine.disk::repair);
+  }
+
+  private Machine anyFailing() {
+    return failing == null || random.nextBoolean() ? failing : alsoFailing;
+  }
+
+  /** Damages two replicas while the third needs a catch-up, so that nobody can repair them. */
+  private boolean failTwoStores() {
+    others(failing).stream()
+        .filter(machine -> machine != alsoFailing)
+        .findFirst()
+        .ifPresent(lagging -> keepDown(lagging, 25 * SECOND));
+    cluster.pass(20 * SECOND);
+    for (Machine machine : List.of(failing, alsoFailing)) {
+      failStore(machine);
+    }
+    return true;
   }
 
   private boolean fillDisk(Machine machine) {
