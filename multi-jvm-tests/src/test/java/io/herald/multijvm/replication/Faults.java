@@ -419,7 +419,7 @@ final class Faults {
     return failing == null || random.nextBoolean() ? failing : alsoFailing;
   }
 
-  /** Damages two replicas while the third needs a catch-up, so that nobody can repair them. */
+  /** Damages two replicas while the third needs a catch-up, so that no node can repair them. */
   private boolean failTwoStores() {
     others(failing).stream()
         .filter(machine -> machine != alsoFailing)

@@ -301,9 +301,7 @@ record LogRecovery(
           insideWrite = insideWrite && !headerLost;
         } else {
           LogRecord.Header header = scanner.header();
-          if (header.isFiller() && header.bodyBytes() == 0) {
-            placeholder = header.sequenceNr();
-          }
+          notePlaceholder(header);
           if (!insideWrite) {
             writeStart = scanner.position();
             writeFirst = header.sequenceNr();
@@ -317,6 +315,12 @@ record LogRecovery(
         found = scanner.next();
       }
       return scanner.lastSequenceNr();
+    }
+
+    private void notePlaceholder(LogRecord.Header header) {
+      if (header.isFiller() && header.bodyBytes() == 0) {
+        placeholder = header.sequenceNr();
+      }
     }
 
     /**
