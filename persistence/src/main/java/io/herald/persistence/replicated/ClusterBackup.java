@@ -26,7 +26,6 @@ import java.util.stream.IntStream;
 final class ClusterBackup {
   private static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-  private final GroupMembership members;
   private final LocalReplicas replicas;
   private final StatusExchange exchange;
   private final StoredIdentity identity;
@@ -34,7 +33,6 @@ final class ClusterBackup {
   private final RaftLeadership leadership;
 
   ClusterBackup(GroupMembership members, LocalReplicas replicas, StatusExchange exchange) {
-    this.members = members;
     this.replicas = replicas;
     this.exchange = exchange;
     this.identity = members.identity();

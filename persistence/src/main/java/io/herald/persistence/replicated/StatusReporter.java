@@ -28,7 +28,6 @@ import java.util.stream.Stream;
 /** Builds this node's status, and combines it with those of the other nodes. Thread-safe. */
 final class StatusReporter {
 
-  private final GroupMembership members;
   private final DiskMonitor disk;
   private final HealthMonitor health;
   private final Contacts contacts;
@@ -51,7 +50,6 @@ final class StatusReporter {
       ArchiveExchange archives,
       StartupProgress startup,
       StatusExchange exchange) {
-    this.members = members;
     this.disk = disk;
     this.health = health;
     this.contacts = contacts;
