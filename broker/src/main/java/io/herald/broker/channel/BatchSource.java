@@ -251,7 +251,7 @@ final class BatchSource {
   }
 
   private void buffer(MessageBatch batch) {
-    awaitsNext = false;
+    awaitsNext &= batch.endOffset() <= ledger.readOffset(); // the channel has passed this batch
     batches.add(batch);
     bufferedBytes += batch.heapBytes();
   }
