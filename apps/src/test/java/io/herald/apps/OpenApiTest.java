@@ -132,7 +132,8 @@ class OpenApiTest {
     nsqd.call(409, "POST /import/declare" + target + "x", "");
     nsqd.call(200, "POST /import/declare" + target, "");
     nsqd.call(200, "GET /import/status?topic=imported", "");
-    nsqd.call(404, "POST /import/messages" + target.replace("=c", "=d") + "&once=1", message);
+    String undeclared = target.replace("channel=c", "channel=d");
+    nsqd.call(404, "POST /import/messages" + undeclared + "&once=1", message);
     nsqd.call(400, "POST /import/messages" + target + "&once=1", message + "y");
     nsqd.call(200, "POST /import/messages" + target + "&once=1", message);
     nsqd.call(200, "POST /topic/config?topic=imported&limit-bytes=80", "");
