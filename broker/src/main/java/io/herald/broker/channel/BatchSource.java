@@ -251,7 +251,8 @@ final class BatchSource {
   }
 
   private void buffer(MessageBatch batch) {
-    awaitsNext &= batch.endOffset() <= ledger.readOffset(); // the channel has passed this batch
+    // Keep looking for the next message if the channel moved past this batch during the read.
+    awaitsNext &= batch.endOffset() <= ledger.readOffset();
     batches.add(batch);
     bufferedBytes += batch.heapBytes();
   }
