@@ -8,11 +8,13 @@ import io.herald.config.Settings;
 import io.herald.http.NodeStatus;
 import io.herald.http.NodeStatus.HealthResult;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
@@ -26,6 +28,7 @@ import java.util.function.Supplier;
  *     nodes
  * @param publishing the checks that matter only to publishers; each overrides the readiness check
  *     with the same name
+ * @param site empty with Cassandra, and if the node stores nothing
  * @param end stops this node, as SIGTERM does
  * @param endWhenEmpty stops this node once consumers have finished all messages
  */
@@ -34,6 +37,7 @@ record LocalNodeStatus(
     Map<String, Supplier<Optional<String>>> readiness,
     Map<String, Supplier<Optional<String>>> publishing,
     ClusterAdmin admin,
+    Optional<SiteAgreement> site,
     Runnable end,
     Runnable endWhenEmpty,
     Function<Set<String>, InputStream> backups,
@@ -69,7 +73,7 @@ record LocalNodeStatus(
 
   @Override
   public ClusterResponse cluster() {
-    return admin.describe();
+    return admin.describe().withSite(site.map(SiteAgreement::describe));
   }
 
   @Override
@@ -100,6 +104,31 @@ record LocalNodeStatus(
   @Override
   public InputStream backup(Set<String> topics) {
     return backups.apply(topics);
+  }
+
+  @Override
+  public CompletionStage<Done> freeze() {
+    return site.orElseThrow(this::cannotFreeze).freeze();
+  }
+
+  @Override
+  public CompletionStage<Done> unfreeze() {
+    return site.orElseThrow(this::cannotFreeze).unfreeze();
+  }
+
+  @Override
+  public OptionalLong completedFreeze() {
+    return site.map(SiteAgreement::completedFreeze).orElse(OptionalLong.empty());
+  }
+
+  private HttpError cannotFreeze() {
+    return new HttpError(
+        409,
+        "CANNOT_FREEZE",
+        inEffect.get().store().store().isShared()
+            ? "a freeze is not supported with --store=cassandra; for a standby site, use Cassandra's own"
+                + " replication between data centers"
+            : "this node stores nothing; send the request to a broker");
   }
 
   @Override

@@ -152,6 +152,7 @@ final class Node {
   private HttpEndpoints http;
   private LookupRegistry lookup;
   private Optional<NodeAgreement> agreement; // present only with a shared store
+  private Optional<SiteAgreement> site; // absent with Cassandra
   private ClusterView cluster;
   private Nsqlookupds lookupds;
   private LocalBroker broker;
@@ -220,6 +221,10 @@ final class Node {
 
   private void joinCluster(LoadedSettings loaded) throws Exception {
     lookup = LookupRegistry.start(system, settings);
+    site =
+        isShared() && store.replication().isEmpty()
+            ? Optional.empty()
+            : Optional.of(new SiteAgreement(system, settings.node().dataPath(), store));
     agreement = isShared() ? Optional.of(newAgreement(loaded)) : Optional.empty();
     SharedState shared = agreement.isPresent() ? agreement.get() : SharedState.NONE;
     cluster = ClusterView.join(system, settings, lookup, shared, ClusterTls.gossipSystems(system));
@@ -234,6 +239,7 @@ final class Node {
     var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
     lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
     broker = newBroker();
+    site.ifPresent(state -> state.applyTo(broker));
     broker.stats().certificates(certificates::expiries);
     broker.stats().reloads(this::reloads);
     keys.ifPresent(each -> each.countIn(broker.stats().rejections()));
@@ -290,6 +296,7 @@ final class Node {
     return new NodeAgreement(
         loaded,
         store,
+        site,
         Endpoint.parse(NodeActors.endpoint(system.address())),
         system.dispatchers().lookup(DispatcherSelector.blocking()));
   }
@@ -615,14 +622,13 @@ final class Node {
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
             "start",
-            () ->
-                isReady
-                    ? Optional.empty()
-                    : Optional.of(nsqd.isRunning() ? IMPORTING : "is starting"),
+            this::startingBecause,
             "store",
             broker::unavailableReason,
             "replication",
             () -> isReady ? store.laggingBecause() : Optional.empty(),
+            "freeze",
+            () -> site.flatMap(SiteAgreement::frozenBecause),
             "drain",
             shutdown::drainingBecause);
     Map<String, Supplier<Optional<String>>> publishing =
@@ -643,11 +649,16 @@ final class Node {
         readiness,
         publishing,
         admin,
+        site,
         shutdown::request,
         backlog::await,
         store::backup,
         store,
         this::settingsInEffect);
+  }
+
+  private Optional<String> startingBecause() {
+    return isReady ? Optional.empty() : Optional.of(nsqd.isRunning() ? IMPORTING : "is starting");
   }
 
   private BrokerStats.Reloads reloads() {

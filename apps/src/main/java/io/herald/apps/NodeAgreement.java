@@ -1,6 +1,7 @@
 package io.herald.apps;
 
 import io.herald.cluster.membership.SharedState;
+import io.herald.cluster.membership.SiteState;
 import io.herald.common.file.FileStatus;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
@@ -38,6 +39,7 @@ final class NodeAgreement implements SharedState {
   private final Settings configured;
   private final NodeStore store;
   private final Endpoint self;
+  private final Optional<SiteAgreement> site;
   private final Executor blocking;
   private volatile DataSettings state;
   private volatile Settings inEffect;
@@ -48,10 +50,16 @@ final class NodeAgreement implements SharedState {
   private CompletableFuture<Boolean> saved = CompletableFuture.completedFuture(false);
 
   /** Reads the stored state; {@code self} is this node's cluster address. */
-  NodeAgreement(LoadedSettings loaded, NodeStore store, Endpoint self, Executor blocking)
+  NodeAgreement(
+      LoadedSettings loaded,
+      NodeStore store,
+      Optional<SiteAgreement> site,
+      Endpoint self,
+      Executor blocking)
       throws IOException {
     this.configured = loaded.settings();
     this.store = store;
+    this.site = site;
     this.self = self;
     this.blocking = blocking;
     Path file = configured.node().dataPath().resolve(DataSettings.FILE);
@@ -107,6 +115,16 @@ final class NodeAgreement implements SharedState {
     if (mustSave) {
       saved = saved.thenApplyAsync(any -> save(state), blocking);
     }
+  }
+
+  @Override
+  public Optional<SiteState.Report> site() {
+    return site.map(SiteAgreement::report);
+  }
+
+  @Override
+  public void receivedSites(Map<Endpoint, SiteState.Report> others) {
+    site.ifPresent(own -> own.received(others));
   }
 
   private void apply() {

@@ -130,6 +130,7 @@ final class StandaloneServer {
         Map.of("drain", shutdown::drainingBecause),
         Map.of(),
         new ClusterAdmin(cluster, Optional.empty(), List::of, shard -> List.of()),
+        Optional.empty(),
         shutdown::request,
         shutdown::request,
         topics -> {

@@ -138,7 +138,7 @@ class BackupCommandTest {
   }
 
   /** Returns a command's error output; empty if it succeeds. */
-  private static String run(String... arguments) {
+  static String run(String... arguments) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     PrintStream print = new PrintStream(out, true, UTF_8);
     int status = HeraldCommand.run(Main.NODE, print, print, arguments);

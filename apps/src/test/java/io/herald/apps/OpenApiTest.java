@@ -235,6 +235,9 @@ class OpenApiTest {
         port.call(200, "GET /" + path, "");
       }
       port.call(400, "POST /cluster/drain?until=never", "");
+      port.call(200, "POST /cluster/freeze", "");
+      port.call(200, "GET /cluster", "");
+      port.call(200, "POST /cluster/unfreeze", "");
       port.call(404, "POST /cluster/remove?node=none", "");
       port.call(409, "GET /cluster/removal?disk=1f@a:1", "");
       port.call(409, "POST /cluster/removal/cancel?node=none", "");

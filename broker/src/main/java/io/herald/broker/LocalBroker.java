@@ -15,6 +15,7 @@ import io.herald.broker.api.ConnectionMessage.CallersReloaded;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.FramedMessages;
+import io.herald.broker.api.Freeze;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicsProtocol;
@@ -263,11 +264,22 @@ public final class LocalBroker implements Broker {
   private void sweepLater(Tombstones tombstones) {
     Runnable sweep =
         () -> {
+          Freeze.Writer sweeping =
+              reply -> reply.accept(Optional.of("the data of deleted topics is being purged"));
+          freeze().add(sweeping);
           var unused =
               CompletableFuture.completedStage(tombstones)
-                  .thenCompose(any -> ledPartitionIds())
+                  .thenCompose(
+                      any ->
+                          freeze().isOn()
+                              ? CompletableFuture.completedStage(List.<String>of())
+                              : ledPartitionIds())
                   .thenCompose(tombstones::sweep)
-                  .whenComplete((done, failure) -> sweepLater(tombstones));
+                  .whenComplete(
+                      (done, failure) -> {
+                        freeze().remove(sweeping);
+                        sweepLater(tombstones);
+                      });
         };
     Duration pause = settings.store().retentionCheckInterval().multipliedBy(CHECKS_PER_SWEEP);
     system.scheduler().scheduleOnce(pause, sweep, system.executionContext());
@@ -541,6 +553,17 @@ public final class LocalBroker implements Broker {
   /** Hands off this node's partitions to other nodes, if any. Clients keep working meanwhile. */
   public CompletionStage<Done> handOff() {
     return store.leadership().leave();
+  }
+
+  public Freeze freeze() {
+    return directory.freeze();
+  }
+
+  /** What the current phase of a freeze waits for on this node; empty if nothing. Never fails. */
+  public CompletableFuture<Optional<String>> freezePending() {
+    // A topic that has not loaded may have an interrupted change to complete.
+    Optional<String> incomplete = incompleteReason(Optional.empty());
+    return freeze().pending().thenApply(work -> work.or(() -> incomplete));
   }
 
   /** Rejects all further publishes to this node's partitions, with a reason for the publishers. */

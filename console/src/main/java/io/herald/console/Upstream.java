@@ -332,7 +332,7 @@ final class Upstream implements Directory, HttpSite {
             .findFirst()
             .orElse(new ClusterResponse("", "", "", List.of()));
     return new ClusterResponse(
-        "", "", leader, members, store.nodes(), store.groups(), store.warnings());
+        "", "", leader, members, store.nodes(), store.groups(), store.warnings(), store.site());
   }
 
   private static MemberResponse member(String name, ProducerInfo node) {

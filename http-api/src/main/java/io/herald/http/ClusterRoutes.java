@@ -79,6 +79,8 @@ final class ClusterRoutes {
     routes
         .addOwn("GET", "/cluster", MONITOR_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
+        .addOwn("POST", "/cluster/freeze", ADMIN_NODE, any -> node.freeze())
+        .addOwn("POST", "/cluster/unfreeze", ADMIN_NODE, any -> node.unfreeze())
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
         .addOwn("GET", "/cluster/removal", ADMIN_NODE, exchange -> removal(exchange, node))
         .addOwn(

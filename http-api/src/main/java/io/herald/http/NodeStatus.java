@@ -10,6 +10,7 @@ import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
@@ -71,6 +72,21 @@ public interface NodeStatus {
    *     backups
    */
   InputStream backup(Set<String> topics);
+
+  /**
+   * Starts to freeze the site, unless that has been done, and waits a few seconds for the freeze to
+   * complete. Throws or fails with an HttpError that says what is pending, or why it cannot start.
+   */
+  CompletionStage<Done> freeze();
+
+  /** Ends or cancels a freeze on all reachable nodes. Fails like {@link #freeze}. */
+  CompletionStage<Done> unfreeze();
+
+  /**
+   * The ID of the site's freeze if it is complete, and otherwise empty. If two calls return the
+   * same ID, the store had every acknowledged publish and FIN between them. Does not block.
+   */
+  OptionalLong completedFreeze();
 
   /** The store, as an import sees it. */
   ImportService.Store store();

@@ -15,6 +15,7 @@ import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -110,6 +111,21 @@ final class FixedStatus implements NodeStatus {
       };
     }
     return new ByteArrayInputStream(topics.toString().getBytes(UTF_8));
+  }
+
+  @Override
+  public CompletionStage<Done> freeze() {
+    return CompletableFuture.completedFuture(Done.getInstance());
+  }
+
+  @Override
+  public CompletionStage<Done> unfreeze() {
+    return freeze();
+  }
+
+  @Override
+  public OptionalLong completedFreeze() {
+    return OptionalLong.empty();
   }
 
   @Override

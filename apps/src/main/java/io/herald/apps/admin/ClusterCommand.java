@@ -16,7 +16,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "cluster", description = "Manage a cluster: local, status, remove, recover.")
+@Command(
+    name = "cluster",
+    description = "Manage a cluster: local, status, remove, recover, freeze, unfreeze.")
 public final class ClusterCommand extends CommandGroup {
   private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -70,6 +72,46 @@ public final class ClusterCommand extends CommandGroup {
       }
       String reason = cluster.withNames(failure.getMessage().replace(client.node() + ": ", ""));
       return List.of("Node %s is not ready: %s.".formatted(cluster.nameOf(cluster.self()), reason));
+    }
+  }
+
+  @Command(
+      name = "freeze",
+      description = {
+        "Freeze a site before you switch to its standby.",
+        "The site rejects publishes and changes, and stops deliveries and deletions, even after a"
+            + " restart. This command waits until no message is in flight and all progress is stored."
+            + " A site is a replicated cluster, or one node with the embedded store."
+      })
+  void freeze(@Mixin HttpOptions server) throws NodeException {
+    repeatWhilePending(server.client(), "/cluster/freeze");
+    out.println("The site is frozen. To resume, run herald cluster unfreeze.");
+  }
+
+  @Command(name = "unfreeze", description = "Resume a frozen site, or cancel its freeze.")
+  void unfreeze(@Mixin HttpOptions server) throws NodeException {
+    repeatWhilePending(server.client(), "/cluster/unfreeze");
+    out.println("The site is not frozen.");
+  }
+
+  /** The node waits a few seconds before it reports what is pending, so this needs no delay. */
+  private void repeatWhilePending(NodeClient client, String path) throws NodeException {
+    String shown = "";
+    while (true) {
+      try {
+        var unused = client.change(RequestTarget.of(path));
+        return;
+      } catch (NodeException failure) {
+        if (!failure.isPending()) {
+          throw failure;
+        }
+        String state =
+            ClusterResponse.sentence(failure.getMessage().replace(client.node() + ": ", ""));
+        if (!state.equals(shown)) {
+          TextTable.wrapped(state).forEach(out::println);
+        }
+        shown = state;
+      }
     }
   }
 

@@ -85,6 +85,11 @@ public final class NodeException extends Exception {
     return status == 503 || awaitsToken;
   }
 
+  /** Whether a freeze or an unfreeze has been started, and continues on the node. */
+  boolean isPending() {
+    return code.endsWith("FREEZE_PENDING");
+  }
+
   /** Whether the node does not know if it has applied the request. */
   boolean isOutcomeUnknown() {
     return status == 504;

@@ -12,6 +12,8 @@ import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
 
 /** The messages to and from the actor that delivers one partition to one channel. */
 public final class ChannelProtocol {
@@ -70,6 +72,9 @@ public final class ChannelProtocol {
    * milliseconds: 0 if the channel must keep running, and Long.MAX_VALUE for never.
    */
   public record GetNextWork(ActorRef<Long> replyTo) implements Command {}
+
+  /** See {@link Freeze.Writer#check}. */
+  public record CheckFreeze(Consumer<Optional<String>> reply) implements Command {}
 
   /** Gives the channel its current topic and channel settings. */
   public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}

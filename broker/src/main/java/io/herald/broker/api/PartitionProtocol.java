@@ -85,6 +85,10 @@ public final class PartitionProtocol {
       return metadata.audience().isPresent();
     }
 
+    public boolean isDeadLetter() {
+      return isInternal() && !isRedriven();
+    }
+
     /** Approximate memory usage. */
     public int sizeBytes() {
       return frames.length + metadata.headers().sizeBytes();

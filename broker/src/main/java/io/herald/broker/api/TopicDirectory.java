@@ -27,6 +27,7 @@ public final class TopicDirectory {
   private final Map<TopicName, Entry> topics = new ConcurrentHashMap<>();
   private final Map<ActorRef<PartitionProtocol.Command>, TopicOrPartition> running =
       new ConcurrentHashMap<>();
+  private final Freeze freeze = new Freeze();
   private volatile ActorRef<TopicsProtocol.Command> opener;
   private volatile Function<TopicOrPartition, Optional<String>> unavailable =
       key -> Optional.empty();
@@ -160,6 +161,10 @@ public final class TopicDirectory {
   /** Why partitions on this node reject publishes from clients; null if they accept them. */
   public String rejection() {
     return rejection;
+  }
+
+  public Freeze freeze() {
+    return freeze;
   }
 
   public void rejectPublishes(String reason) {

@@ -96,6 +96,10 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     isStopped = true;
   }
 
+  boolean isPublishing() {
+    return isPublishing || fetch.isBusy();
+  }
+
   /** Whether {@link #await} may be called. */
   boolean mayAwait() {
     return !isStopped

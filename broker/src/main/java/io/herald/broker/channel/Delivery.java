@@ -283,6 +283,10 @@ final class Delivery {
     order.ttl(ttl);
   }
 
+  boolean hasTtl() {
+    return ttlMillis > 0;
+  }
+
   /** Enforces the TTL and the limit on delays. Nothing expires while the clock may be wrong. */
   private void applyTimeLimits(long now) {
     delayLimit.update(now);

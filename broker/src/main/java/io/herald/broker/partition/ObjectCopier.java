@@ -42,7 +42,7 @@ final class ObjectCopier {
     long bytes = pending.stream().mapToLong(Segment::bytes).sum();
     archive.stats().addPendingBytes(bytes - pendingBytes);
     pendingBytes = bytes;
-    if (writing == null && !pending.isEmpty()) {
+    if (writing == null && !pending.isEmpty() && !log.isFrozen()) {
       copy(pending.get(0));
     }
   }

@@ -702,9 +702,23 @@ final class PartitionLog {
         && !cleaner.isDeleting();
   }
 
+  boolean isFrozen() {
+    return shared.directory().freeze().isOn();
+  }
+
+  /** Whether the store or the archive may still change because of work that has been started. */
+  boolean isChanging() {
+    return isDown
+        || !isIdle()
+        || pendingStages > 0
+        || manifest.isWriting()
+        || manifest.isInDoubt()
+        || cleaner.isDeleting();
+  }
+
   /** Saves a snapshot before passivation, if restarting would otherwise replay many events. */
   void shortenRecovery() {
-    if (writer != null && hasLongReplay()) {
+    if (writer != null && hasLongReplay() && !isFrozen()) {
       when(saveSnapshot(), (done, failure) -> {});
     }
   }
@@ -1045,7 +1059,7 @@ final class PartitionLog {
     audiences = audiences.from(isEphemeral ? cachedFrom() : oldestOffset);
     keyWindow.evict(NodeClock.millis());
     countKeys();
-    if (isEphemeral || isDown) {
+    if (isEphemeral || isDown || isFrozen()) {
       return;
     }
     if (!manifest.isWriting() && !compressionChange().isEmpty()) {

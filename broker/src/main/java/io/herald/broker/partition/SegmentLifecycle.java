@@ -46,6 +46,11 @@ final class SegmentLifecycle {
   }
 
   private Plan plan(DiskPressure pressure, Optional<Needs> needs) {
+    return log.isFrozen() ? Plan.NOTHING : dueWork(pressure, needs);
+  }
+
+  /** Includes the work that a freeze postpones. */
+  private Plan dueWork(DiskPressure pressure, Optional<Needs> needs) {
     if (!isRunning) {
       return Plan.NOTHING;
     }
@@ -67,7 +72,7 @@ final class SegmentLifecycle {
 
   /** When a segment next needs attention, in epoch milliseconds; 0 if there is work to do now. */
   long nextWorkMillis(long housekeptMillis) {
-    Plan plan = plan(DiskPressure.NONE, Optional.empty());
+    Plan plan = dueWork(DiskPressure.NONE, Optional.empty());
     boolean hasWork =
         plan.seals()
             || plan.dropTo() > 0
@@ -75,7 +80,7 @@ final class SegmentLifecycle {
             || !plan.upload().isEmpty()
             || !plan.evict().isEmpty()
             || compaction.isBusy()
-            || (plan.compact().isPresent() && compaction.isIncomplete())
+            || (plan.compact().isPresent() && (compaction.isIncomplete() || log.isFrozen()))
             || log.manifest().isCompacting()
             || space.isShrinking()
             || (log.shared.reserve().wasLowRecently(log.key) && canFreeSpace());
@@ -91,7 +96,7 @@ final class SegmentLifecycle {
     if (log.storedBytes() < log.shared.reserve().negligibleBytes(log.shared.activity().count())) {
       return false;
     }
-    Plan plan = plan(DiskPressure.LOW, Optional.empty());
+    Plan plan = dueWork(DiskPressure.LOW, Optional.empty());
     return plan.seals() || !plan.reclaimable().isEmpty();
   }
 
@@ -109,7 +114,7 @@ final class SegmentLifecycle {
 
   /** Returns true if it started a compaction, in which case {@code onCompacted} runs afterward. */
   private boolean applyRetention(Runnable onCompacted) {
-    if (!isRunning || log.isDown()) {
+    if (!isRunning || log.isDown() || log.isFrozen()) {
       return false;
     }
     compaction.cleanUp();
@@ -194,7 +199,9 @@ final class SegmentLifecycle {
                         plan.seals(),
                         plan.reclaimable()));
     seal(plan);
-    if (isEviction) {
+    if (log.isFrozen()) {
+      report.accept(0);
+    } else if (isEviction) {
       log.tiering().evict(plan.evict(), report);
     } else if (plan.compact().isPresent()) {
       compact(low.pressure(), report);

@@ -17,6 +17,7 @@ import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.Countdown;
+import io.herald.broker.api.Freeze;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Appends;
 import io.herald.broker.api.PartitionProtocol.Ask;
@@ -177,6 +178,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   private final LeaderEpoch leaderEpoch;
   private final TopicDirectory directory;
   private final ActorRef<TopicProtocol.Command> topic;
+  private final ActorRef<Command> self = getContext().getSelf();
+  private final Freeze.Writer writer = reply -> self.tell(new Resumed(() -> checkFreeze(reply)));
   private OverflowDedup overflowDedup; // null until an append needs it
   private boolean isReady;
   private boolean isTailEstimated; // the channels started while the newest segment was missing
@@ -230,6 +233,8 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     this.space = new PartitionSpace(log, channels::finishedTo);
     this.lifecycle = new SegmentLifecycle(log, channels, space, history);
     this.passivation = new Passivation(log, channels, lifecycle, new Idling());
+
+    directory.freeze().add(writer);
     Duration check = shared.store().retentionCheckInterval();
     timers.startTimerWithFixedDelay(Housekeeping.INSTANCE, check);
   }
@@ -258,6 +263,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
       directory.runs(getContext().getSelf(), log.key, false);
+      directory.freeze().remove(writer);
       appends.end("the partition has stopped");
       if (overflowDedup != null) {
         overflowDedup.end("the partition has stopped");
@@ -367,7 +373,7 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
 
   private void onAppend(Append append) {
     passivation.used();
-    if (append.target() == AppendTarget.DIRECT || phase == Phase.DELETING) {
+    if (append.target() == AppendTarget.DIRECT || phase == Phase.DELETING || isFrozenFor(append)) {
       enqueue(append);
       return;
     }
@@ -379,12 +385,17 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     overflowDedup.add(append);
   }
 
+  private boolean isFrozenFor(Append append) {
+    return directory.freeze().rejects(append.isDeadLetter());
+  }
+
   private void enqueue(Append append) {
     if (phase == Phase.DELETING) {
       append.redirect();
       return;
     }
     String rejection = append.isInternal() ? null : directory.rejection();
+    rejection = isFrozenFor(append) ? Freeze.REJECTION : rejection;
     rejection = rejection == null ? log.rejection(append) : rejection;
     if (rejection == null && !waitsForSpace) {
       rejection = lifecycle.rejectionWhenFull();
@@ -638,6 +649,19 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
     stats.set(STORED, log.storedCount());
   }
 
+  private void checkFreeze(Consumer<Optional<String>> reply) {
+    boolean isWriting =
+        phase != Phase.ACTIVE
+            || !appends.isEmpty()
+            || log.isChanging()
+            || lifecycle.isFreeingSpace()
+            || (overflowDedup != null && !overflowDedup.isEmpty());
+    String work = isReady ? " is writing to the store or the archive" : " is loading";
+    Optional<String> own =
+        isWriting || !isReady ? Optional.of("partition " + id + work) : Optional.empty();
+    var unused = channels.checkFreeze().thenAccept(found -> reply.accept(found.or(() -> own)));
+  }
+
   /** Hands off the partition. Waiting appends go to the next leader. */
   private void onHandOff(Runnable then) {
     if (phase != Phase.DELETING) {
@@ -796,6 +820,9 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         replyTo.reject(
             Reason.NOT_AVAILABLE,
             "this node may no longer be the leader of partition " + id.index());
+      } else if (directory.freeze().isSealed() && Freeze.isChange(ask.request())) {
+        // The topic accepted this request before the freeze, and it has been delayed since.
+        replyTo.reject(BrokerException.notStored(Freeze.REJECTION));
       } else if (ask.revision() > topic().revision()) {
         channels.report();
         replyTo.reject(
@@ -973,7 +1000,6 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
      * next}.
      */
     private <M> ActorRef<M> andThen(ActorRef<M> receiver, Runnable next) {
-      ActorRef<Command> self = getContext().getSelf();
       return getContext()
           .spawnAnonymous(
               Countdown.one(

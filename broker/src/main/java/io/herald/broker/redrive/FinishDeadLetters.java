@@ -14,6 +14,12 @@ import java.util.List;
  */
 public record FinishDeadLetters(int partition, ChannelName channel, List<Long> offsets)
     implements ChannelRequest, Change {
+  /** The redriven copies are already stored, so a rejection would leave duplicates. */
+  @Override
+  public boolean isSettlement() {
+    return true;
+  }
+
   @Override
   public void handle(ChannelAccess access, ReplyTarget replyTo) {
     access.drop(offsets, () -> replyTo.answer(Applied.INSTANCE), replyTo::reject);

@@ -128,6 +128,11 @@ public interface Change extends TopicRequest {
     public record Settled(List<Long> notInFlight) implements PartitionResult {}
 
     @Override
+    public boolean isSettlement() {
+      return true;
+    }
+
+    @Override
     public boolean isConditional() {
       return false;
     }

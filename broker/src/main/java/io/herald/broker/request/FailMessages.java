@@ -47,6 +47,11 @@ public record FailMessages(
   }
 
   @Override
+  public boolean isSettlement() {
+    return true;
+  }
+
+  @Override
   public boolean isConditional() {
     return false;
   }

@@ -13,6 +13,7 @@ import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
@@ -169,6 +170,12 @@ public interface Reconfiguration extends Change, Retryable {
     @Override
     public boolean isRetryable() {
       return from.isEmpty();
+    }
+
+    /** A dead letter needs this channel in its topic. */
+    @Override
+    public boolean isSettlement() {
+      return channel.equals(DeadLetterTopic.REDRIVE);
     }
 
     /**

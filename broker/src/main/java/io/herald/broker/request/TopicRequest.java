@@ -42,6 +42,11 @@ public interface TopicRequest extends NodeMessage {
     return false;
   }
 
+  /** Whether the request helps to settle messages in flight, which a freeze waits for. */
+  default boolean isSettlement() {
+    return false;
+  }
+
   /**
    * Whether the request applies only to one {@link TopicVersion}, which the sender reads before the
    * request times out. A delayed attempt then cannot affect a topic or channel that was created

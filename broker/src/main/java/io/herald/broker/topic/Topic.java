@@ -10,6 +10,7 @@ import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.herald.broker.api.Freeze;
 import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol;
@@ -86,6 +87,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final Host host;
   private final KeptState<TopicEvent, TopicState> kept;
   private final TopicLifecycle lifecycle;
+  private final Freeze.Writer writer;
   private Optional<Listing> firstListing = Optional.empty(); // reported by other servers
   private Optional<ActorRef<ChannelDiscovery.Command>> discovery = Optional.empty();
 
@@ -106,6 +108,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     this.host = host;
     Duration idleTimeout = IdleTimeout.of(context.getSystem());
     this.lifecycle = new TopicLifecycle(name, context.getSelf(), idleTimeout, new ThisNode());
+    ActorRef<Command> self = context.getSelf();
+    this.writer = reply -> self.tell(new Resumed(() -> reply.accept(freezePending())));
+    shared.directory().freeze().add(writer);
     Consumer<EventKeeper.Reply<TopicState>> replies =
         EventKeeper.replies(context, reply -> new Resumed(() -> onKept(reply)));
     Behavior<EventKeeper.Command<TopicEvent>> keeper =
@@ -134,6 +139,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   @Override
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
+      shared.directory().freeze().remove(writer);
       lifecycle.stopped().forEach(this::execute);
     }
     return Behaviors.unhandled();
@@ -157,6 +163,12 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   private void apply(Command input) {
     lifecycle.on(input).forEach(this::execute);
+  }
+
+  private Optional<String> freezePending() {
+    return lifecycle.isChanging()
+        ? Optional.of("topic " + name + " is loading or applying a change")
+        : Optional.empty();
   }
 
   // ---- loading
@@ -302,6 +314,11 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     @Override
     public Optional<String> unavailableReason(int... partitions) {
       return shared.directory().unavailableReason(name, partitions);
+    }
+
+    @Override
+    public Freeze freeze() {
+      return shared.directory().freeze();
     }
 
     @Override

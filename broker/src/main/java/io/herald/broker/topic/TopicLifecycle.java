@@ -2,6 +2,7 @@ package io.herald.broker.topic;
 
 import akka.Done;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.Freeze;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.TopicProtocol.Ask;
 import io.herald.broker.api.TopicProtocol.Attach;
@@ -129,6 +130,8 @@ final class TopicLifecycle {
     /** Why one of these partitions is known to be unavailable; empty if none is known to be. */
     Optional<String> unavailableReason(int... partitions);
 
+    Freeze freeze();
+
     /** Why the disk has no room for a new topic; empty if it has. */
     Optional<String> diskRejection();
 
@@ -236,6 +239,15 @@ final class TopicLifecycle {
 
   Phase phase() {
     return phase;
+  }
+
+  /** Whether the topic or its partitions may still store a change that has been accepted. */
+  boolean isChanging() {
+    return switch (phase) {
+      case ABSENT, STOPPED -> false;
+      case LOADING, CREATING, DELETING, PURGING -> true;
+      case OPEN, QUERYING, STOPPING -> write != null || lagging().findAny().isPresent();
+    };
   }
 
   /** Applies an input, and returns its effects in order. */
@@ -452,9 +464,11 @@ final class TopicLifecycle {
 
   /** Checks disk space and reserves memory for a new topic. On failure, tells the gateways why. */
   private boolean hasRoom(Attach creator, List<TopicEvent> events) {
+    boolean isForDeadLetters = !creator.needsSpace() && !name.isEphemeral();
     Optional<String> rejection =
-        node.diskRejection()
-            .filter(any -> creator.needsSpace())
+        Optional.of(Freeze.REJECTION)
+            .filter(any -> node.freeze().rejects(isForDeadLetters))
+            .or(() -> node.diskRejection().filter(any -> creator.needsSpace()))
             .or(() -> reserve(events, Set.of()));
     rejection.ifPresent(reason -> tellGateways(new NotCreated(reason)));
     return rejection.isEmpty();
@@ -532,7 +546,7 @@ final class TopicLifecycle {
   }
 
   private void apply(Ask ask) {
-    List<TopicEvent> events = ask.request().events(state);
+    List<TopicEvent> events = permittedEvents(ask.request());
     TopicSpec spec = specAfter(events);
     if (name.isEphemeral() && spec.indexes().length > 1) {
       throw new BrokerException(
@@ -557,6 +571,15 @@ final class TopicLifecycle {
     } else {
       store(events, Optional.of(ask));
     }
+  }
+
+  private List<TopicEvent> permittedEvents(TopicRequest request) {
+    List<TopicEvent> events = request.events(state);
+    if (node.freeze().rejects(request.isSettlement())
+        && (!events.isEmpty() || Freeze.isChange(request))) {
+      throw BrokerException.notStored(Freeze.REJECTION);
+    }
+    return events;
   }
 
   private void askPartitions(Ask ask, boolean needsAll, boolean isStored) {
@@ -597,6 +620,8 @@ final class TopicLifecycle {
     reopen();
     if (phase != Phase.OPEN || delete.incarnation() != state.incarnation()) {
       return;
+    } else if (node.freeze().isOn() && !name.isEphemeral()) {
+      return; // the request was accepted just before the freeze, and times out
     }
     if (write == null) {
       phase = Phase.DELETING;
@@ -699,7 +724,8 @@ final class TopicLifecycle {
     if (state.origins().values().stream().anyMatch(each -> each.isConfirmedBy(reported))) {
       events.add(new TopicEvent.ChannelsConfirmed(reported));
     }
-    for (ChannelName channel : convergence.absentFromAll(state)) {
+    for (ChannelName channel :
+        node.freeze().isOn() ? Set.<ChannelName>of() : convergence.absentFromAll(state)) {
       // Unpause an ephemeral channel that is gone, so that a re-created one starts unpaused.
       events.add(channel.isEphemeral() ? PauseChannel.event(channel, false) : expiryStep(channel));
     }

@@ -12,6 +12,7 @@ import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.TopicOpened;
 import io.herald.broker.api.Countdown;
+import io.herald.broker.api.Freeze;
 import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
@@ -436,6 +437,10 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   }
 
   private void onDelete(DeleteTopic delete) {
+    if (shared.directory().freeze().isOn()) {
+      delete.replyTo().tell(StatusReply.error(BrokerException.notStored(Freeze.REJECTION)));
+      return;
+    }
     Caller caller = caller(delete.topic(), delete.replyTo());
     caller.onMissing = () -> delete(delete, caller, () -> {}); // finish a partial deletion
     caller

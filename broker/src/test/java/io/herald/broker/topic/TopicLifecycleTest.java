@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.Freeze;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Converge;
 import io.herald.broker.api.TopicProtocol;
@@ -197,6 +198,11 @@ class TopicLifecycleTest {
   }
 
   private final class World implements TopicLifecycle.Node {
+    @Override
+    public Freeze freeze() {
+      return new Freeze();
+    }
+
     private final SplittableRandom random;
     private final Deque<Runnable> network = new ArrayDeque<>();
     private final Deque<Runnable> disk = new ArrayDeque<>();

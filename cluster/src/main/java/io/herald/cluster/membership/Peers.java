@@ -116,6 +116,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param usage the sender's usage of publish limits; empty unless the store is shared
    * @param isUnsettled whether the sender asks all nodes to postpone balancing
    * @param settings empty unless the store is shared
+   * @param site empty unless the store is replicated
    */
   record Greeting(
       NodeId from,
@@ -130,7 +131,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       List<Long> checksums,
       List<PublishUsage> usage,
       boolean isUnsettled,
-      Optional<DataSettings> settings) {}
+      Optional<DataSettings> settings,
+      Optional<SiteState.Report> site) {}
 
   /** A message sent over the data connection, to open it and to test that it is not stuck. */
   record DataProbe(String address) implements Command, NodeMessage {}
@@ -560,17 +562,20 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   private void compareSettings() {
     Map<Endpoint, DataSettings> others = new HashMap<>();
+    Map<Endpoint, SiteState.Report> sites = new HashMap<>();
     List<String> warnings = new ArrayList<>();
     peers.forEach(
         (address, peer) -> {
           if (isInSameCluster(peer)) {
             Endpoint node = Endpoint.parse(ClusterView.endpoint(address));
             peer.greeting().settings().ifPresent(its -> others.put(node, its));
+            peer.greeting().site().ifPresent(its -> sites.put(node, its));
           } else if (peer.isRejected() && !peer.isSilentFor(failureAfter, now)) {
             otherCluster(peer.greeting()).ifPresent(warnings::add);
           }
         });
     setup.shared().received(others);
+    setup.shared().receivedSites(sites);
     setup.warnings().accept(warnings);
   }
 
@@ -639,7 +644,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             isHeard(peer) && peer.greeting().isSyncing() ? setup.lookup().checksums() : List.of(),
             setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of()),
             !setup.isSettled().getAsBoolean(),
-            setup.shared().settings());
+            setup.shared().settings(),
+            setup.shared().site());
     peer.heartbeats()
         .next(greeting, gossip.counterValues(), isReachable(peer), now)
         .ifPresent(peer.actor()::tell);

@@ -21,4 +21,12 @@ public interface SharedState {
 
   /** Called periodically with the settings of all other reachable nodes of this cluster. */
   default void received(Map<Endpoint, DataSettings> others) {}
+
+  /** Absent unless the store is replicated. */
+  default Optional<SiteState.Report> site() {
+    return Optional.empty();
+  }
+
+  /** Like {@link #received}, for the {@link #site} of the other nodes. */
+  default void receivedSites(Map<Endpoint, SiteState.Report> others) {}
 }

@@ -106,6 +106,7 @@ class HeartbeatsTest {
         List.of(),
         List.of(),
         false,
+        Optional.empty(),
         Optional.empty());
   }
 }

@@ -109,6 +109,7 @@ class PeerTest {
         checksums,
         List.of(),
         false,
+        Optional.empty(),
         Optional.empty());
   }
 

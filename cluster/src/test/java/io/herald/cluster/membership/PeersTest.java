@@ -161,6 +161,7 @@ class PeersTest {
         List.of(),
         List.of(),
         false,
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -1,5 +1,6 @@
 package io.herald.http.response;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.membership.VoterLinks;
@@ -28,7 +29,9 @@ import java.util.stream.Stream;
  *     this node knows its cluster, like {@code groups}
  * @param warnings about settings that differ, other clusters, and repairs or removals that cannot
  *     proceed
+ * @param site empty with Cassandra, and if the node stores nothing
  */
+@JsonInclude(JsonInclude.Include.NON_ABSENT)
 public record ClusterResponse(
     String cluster,
     String self,
@@ -36,7 +39,8 @@ public record ClusterResponse(
     List<MemberResponse> members,
     List<ClusterLayout.Node> nodes,
     List<GroupResponse> groups,
-    List<String> warnings) {
+    List<String> warnings,
+    Optional<Site> site) {
   private static final int REPLICATION_FACTOR = 3;
   private static final int STALLED_SECONDS = 60;
   private static final String LINK_ADVICE =
@@ -45,13 +49,34 @@ public record ClusterResponse(
   /** A word of the form {@code host:port}. */
   private static final Pattern ADDRESS = Pattern.compile("(?<![^ (])[^ (=,]+:[0-9]+");
 
+  /**
+   * The state of the replicated cluster, or of this node with the embedded store.
+   *
+   * @param frozen whether a freeze has been started
+   * @param freezePending what that freeze waits for; empty once it is complete
+   */
+  @JsonInclude(JsonInclude.Include.NON_ABSENT)
+  public record Site(boolean frozen, Optional<String> freezePending) {
+    private List<String> alerts() {
+      List<String> alerts = new ArrayList<>();
+      if (frozen) {
+        alerts.add(
+            freezePending
+                    .map(work -> "The site is being frozen, but " + work + ".")
+                    .orElse("The site is frozen.")
+                + " It rejects publishes and delivers nothing until you run herald cluster unfreeze.");
+      }
+      return alerts;
+    }
+  }
+
   public ClusterResponse {
     members = List.copyOf(members);
   }
 
   /** Describes a cluster without Raft groups. */
   public ClusterResponse(String cluster, String self, String leader, List<MemberResponse> members) {
-    this(cluster, self, leader, members, List.of(), List.of(), List.of());
+    this(cluster, self, leader, members, List.of(), List.of(), List.of(), Optional.empty());
   }
 
   /**
@@ -85,19 +110,23 @@ public record ClusterResponse(
     // Without the metadata group, its last warnings are stale, and their advice cannot be followed.
     List<String> current = described.get(0).problem().isEmpty() ? layout.warnings() : List.of();
     return new ClusterResponse(
-        cluster, self, leader, registered, layout.nodes(), described, current);
+        cluster, self, leader, registered, layout.nodes(), described, current, site);
   }
 
   /** Adds warnings, which are more urgent than the existing ones. */
   public ClusterResponse withWarnings(List<String> more) {
     List<String> all = Stream.concat(more.stream(), warnings.stream()).toList();
-    return new ClusterResponse(cluster, self, leader, members, nodes, groups, all);
+    return new ClusterResponse(cluster, self, leader, members, nodes, groups, all, site);
+  }
+
+  public ClusterResponse withSite(Optional<Site> state) {
+    return new ClusterResponse(cluster, self, leader, members, nodes, groups, warnings, state);
   }
 
   /** This response for a caller that may not see all topics. */
   public ClusterResponse withoutTopics() {
     List<GroupResponse> bare = groups.stream().map(GroupResponse::withoutTopics).toList();
-    return new ClusterResponse(cluster, self, leader, members, nodes, bare, warnings);
+    return new ClusterResponse(cluster, self, leader, members, nodes, bare, warnings, site);
   }
 
   /** The member at a cluster address. */
@@ -160,9 +189,10 @@ public record ClusterResponse(
         || replica(address, group.number()).filter(ReplicaSummary::inSync).isPresent();
   }
 
-  /** What is wrong with the replicas, most urgent first, as sentences for the operator. */
+  /** What is wrong with the site and its replicas, most urgent first, as sentences. */
   public List<String> replicationAlerts() {
     List<String> alerts = new ArrayList<>(outages());
+    site.map(Site::alerts).ifPresent(alerts::addAll);
     warnings.forEach(warning -> alerts.add(sentence(warning)));
     alerts.addAll(linkWarnings());
     alerts.addAll(stallWarnings());

@@ -921,6 +921,22 @@ lookup:
     relayed: true
     summary: Drain this node and stop it
     query: {'until?': enum(empty) Wait until consumers have finished all its messages.}
+  POST /cluster/freeze:
+    id: freezeSite
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Freeze the site for a switchover
+    description: A site is a replicated cluster, or one node with the embedded store. It rejects publishes and changes, and stops deliveries and deletions, even after a restart. The response is 200 once no message is in flight and all nodes have stored their progress. If that takes more than 4 seconds, the response is 503 `FREEZE_PENDING` with the reason, and the freeze continues. Repeat the request until it succeeds.
+    errors: {409: CANNOT_FREEZE, 503: FREEZE_PENDING NOT_AVAILABLE}
+  POST /cluster/unfreeze:
+    id: unfreezeSite
+    tag: Cluster
+    role: admin
+    relayed: true
+    summary: Resume a frozen site, or cancel its freeze
+    description: The response is 200 once all reachable nodes, which must be a majority, have resumed. The others resume when they return.
+    errors: {409: CANNOT_FREEZE, 503: UNFREEZE_PENDING NOT_AVAILABLE}
   POST /cluster/remove:
     id: removeNode
     tag: Cluster
@@ -1720,6 +1736,11 @@ schemas:
       nodes: StoreNode[] The members as the replicated store sees them; empty with other stores.
       groups: RaftGroup[] Empty unless the store is replicated.
       warnings: string[] Why repairs or removals cannot proceed.
+      site?: Site Absent with Cassandra.
+  Site:
+    fields:
+      frozen: boolean Whether a freeze has been started.
+      freeze_pending?: string What that freeze waits for; absent once it is complete.
   StoreNode:
     fields:
       address: string The cluster address.

@@ -69,6 +69,7 @@ class ReplicatedClusterTest {
     expectMetrics();
     expandWhileConsuming("expanded-in-cluster", nodes);
 
+    freezeAndRestart();
     failOver();
     try (ClusterConsumer consumer = new ClusterConsumer(third.tcp, "t", "c", MESSAGES)) {
       assertThat(consumer.finishUntil(acknowledged, ReceivedMessage::text)).isEqualTo(acknowledged);
@@ -149,6 +150,34 @@ class ReplicatedClusterTest {
       metrics.append(node.http.get("/metrics").text());
     }
     return metrics.toString();
+  }
+
+  private void freezeAndRestart() throws Exception {
+    first.http.change("/topic/create?topic=frozen");
+    first.http.change("/channel/create?topic=frozen&channel=c");
+    first.publish("frozen", "in flight");
+    try (NsqConnection consumer = NsqConnection.open(third.tcp).readTimeout(LIMIT)) {
+      consumer.sub("frozen", "c");
+      consumer.rdy(1);
+      String id = consumer.delivery().id();
+      second.await(
+          () -> second.http.post("/cluster/freeze").text().contains("frozen/c has 1 message"));
+      consumer.fin(id);
+      first.kill9();
+      second.await(() -> second.http.post("/cluster/freeze").text().contains("is unreachable"));
+    }
+    first.startReplicated();
+    second.await(() -> second.http.post("/cluster/freeze").status() == 200);
+    first.process.awaitLine(READY, LIMIT);
+    for (Node node : nodes) {
+      node.await(() -> node.http.get("/ready").text().contains("the site is frozen"));
+      assertThat(node.http.post("/pub?topic=t", "rejected").text()).contains("the site is frozen");
+    }
+    HeraldTool.run("cluster", "unfreeze", "--server=" + text(first.api));
+    for (Node node : nodes) {
+      assertThat(node.http.get("/ready").text()).doesNotContain("frozen");
+      node.await(() -> node.http.get("/ready").status() == 200);
+    }
   }
 
   private void failOver() throws Exception {

@@ -96,6 +96,8 @@ public final class DataDirectory implements AutoCloseable {
           "session",
           DirectoryName.FILE,
           "site-id.tmp",
+          "site-state.json",
+          "site-state.json.tmp",
           "snapshots",
           "trash");
 
