@@ -108,6 +108,18 @@ groups:
           summary: "A certificate in {{ $labels.file }} on {{ $labels.instance }} expires within 14 days, or has expired"
           description: "The log names the certificate. Replace it, or remove it from the file if it is no longer used."
 
+      - alert: HeraldBackupTooOld
+        # A continuous backup may miss three points and restart. Any other is expected daily.
+        expr: |-
+          time() - herald_backup_last_point_timestamp_seconds{job="herald"}
+          > (3 * herald_backup_interval_seconds{job="herald"} + 120
+            or 0 * herald_backup_last_point_timestamp_seconds{job="herald"} + 30 * 3600)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last stored backup of {{ $labels.instance }} began {{ $value | humanizeDuration }} ago"
+          description: "Check the log of herald backup. If backups are no longer used, send DELETE /backup/stored to the node."
+
       - alert: HeraldCallersNotReloaded
         expr: herald_callers_reload_failed{job="herald"} == 1
         for: 2m

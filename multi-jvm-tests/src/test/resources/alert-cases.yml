@@ -180,6 +180,17 @@ cases:
       p herald_pipe_certificate_expiry_timestamp_seconds{file="cert.pem"}: {before: 9e6, 0: 800}
 
   - failures:
+      - "Other failures: A continuous backup with the default interval stalls"
+    series:
+      a herald_backup_last_point_timestamp_seconds: {before: 1/s, 0: 900}
+      a herald_backup_interval_seconds: 5
+
+  - failures:
+      - "Other failures: The last daily backup is 30 hours old"
+    series:
+      a herald_backup_last_point_timestamp_seconds: -107100
+
+  - failures:
       - "Other failures: A changed certificate, key or CA file is invalid"
     series:
       a herald_certificate_reload_failed: {before: 0, 0: 1}
@@ -531,6 +542,13 @@ cases:
       abc herald_callers_differ: {before: 0, 0: 1, 10: 0}
       a herald_callers_reload_failed: {before: 0, 0: 1, 1: 0}
       a herald_certificate_reload_failed: {before: 0, 0: 1, 1: 0}
+
+  - harmless: a continuous backup that restarts, and a daily one that is an hour late
+    minutes: 15
+    series:
+      a herald_backup_last_point_timestamp_seconds: {before: 1/s, 0: 900, 2: 900 1/s}
+      a herald_backup_interval_seconds: 5
+      x herald_backup_last_point_timestamp_seconds: -89100
 
   - harmless: one large file
     minutes: 90

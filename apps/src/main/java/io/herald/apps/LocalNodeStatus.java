@@ -11,6 +11,7 @@ import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -104,6 +105,20 @@ record LocalNodeStatus(
   @Override
   public InputStream backup(Set<String> topics) {
     return backups.apply(topics);
+  }
+
+  @Override
+  public CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
+    return site.orElseThrow(LocalNodeStatus::noBackups).backupStored(beganMillis, interval);
+  }
+
+  @Override
+  public CompletionStage<Done> forgetBackups() {
+    return site.orElseThrow(LocalNodeStatus::noBackups).forgetBackups();
+  }
+
+  private static HttpError noBackups() {
+    return new HttpError(409, "NO_BACKUP", "Cassandra has its own backups");
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.herald.cluster.membership.SiteState;
 import io.herald.cluster.membership.SiteState.Phase;
 import io.herald.cluster.membership.SiteState.Report;
 import io.herald.cluster.node.NodeActors;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.config.Endpoint;
@@ -128,6 +129,28 @@ final class SiteAgreement {
         0);
   }
 
+  synchronized CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
+    return changeBackup(own -> own.backedUp(beganMillis, interval.toMillis(), NodeClock.millis()));
+  }
+
+  synchronized CompletionStage<Done> forgetBackups() {
+    return changeBackup(own -> own.withoutBackup(NodeClock.millis()));
+  }
+
+  /** Waits only for this node's disk. The other nodes learn of the change within a second. */
+  private CompletionStage<Done> changeBackup(UnaryOperator<SiteState> change) {
+    update(change);
+    long version = state.backup().version();
+    return await(
+        "NOT_AVAILABLE",
+        "the time of the backup is not stored yet",
+        () ->
+            saved.backup().version() >= version
+                ? Optional.empty()
+                : pending.or(() -> Optional.of("the disk is slow")),
+        0);
+  }
+
   /** Empty without a majority, because the other nodes may have ended the freeze. */
   synchronized OptionalLong completedFreeze() {
     return state.phase() == Phase.FROZEN && minorityReason().isEmpty()
@@ -146,7 +169,14 @@ final class SiteAgreement {
 
   synchronized ClusterResponse.Site describe() {
     boolean isOn = state.phase() != Phase.OPEN;
-    return new ClusterResponse.Site(isOn, isOn ? freezePending() : Optional.empty());
+    long began = state.backup().beganMillis();
+    var backup =
+        new ClusterResponse.Backup(
+            began, Math.max(0, NodeClock.millis() - began), state.backup().intervalMillis());
+    return new ClusterResponse.Site(
+        isOn,
+        isOn ? freezePending() : Optional.empty(),
+        Optional.of(backup).filter(any -> began > 0));
   }
 
   private CompletionStage<Done> await(

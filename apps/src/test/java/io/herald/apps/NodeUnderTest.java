@@ -112,6 +112,10 @@ final class NodeUnderTest {
     return send(status, request(target).POST(BodyPublishers.noBody()));
   }
 
+  void delete(String target) throws Exception {
+    send(200, request(target).DELETE());
+  }
+
   void publish(String topic, String body) throws Exception {
     publish(200, topic, body);
   }

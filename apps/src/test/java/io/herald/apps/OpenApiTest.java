@@ -149,6 +149,9 @@ class OpenApiTest {
     nsqd.call(200, "GET /message/read?topic=t", "");
     nsqd.call(200, "GET /metrics", "");
     nsqd.call(200, "GET /backup", "");
+    nsqd.call(200, "POST /backup/stored?began=1&interval=5s", "");
+    nsqd.call(200, "GET /cluster", "");
+    nsqd.call(200, "DELETE /backup/stored", "");
     nsqd.call(200, "GET /stats", "");
     nsqd.call(200, "GET /stats?format=json&topic=none", "");
     for (String request :

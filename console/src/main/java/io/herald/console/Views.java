@@ -654,6 +654,7 @@ final class Views {
       List<MemberResponse> members,
       List<ClusterLayout.Node> storeNodes,
       List<GroupResponse> groups,
+      Optional<ClusterResponse.Backup> backup,
       List<String> alerts,
       List<Problem> problems) {}
 
@@ -669,6 +670,7 @@ final class Views {
                     members.members(),
                     members.nodes(),
                     members.withoutTopics().groups(),
+                    members.lastBackup(),
                     members.replicationAlerts(),
                     snapshot.problems()));
   }

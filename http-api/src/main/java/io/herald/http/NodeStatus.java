@@ -7,6 +7,7 @@ import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -72,6 +73,16 @@ public interface NodeStatus {
    *     backups
    */
   InputStream backup(Set<String> topics);
+
+  /**
+   * Records that a backup of all topics has been stored. Throws or fails with an HttpError.
+   *
+   * @param interval how often a continuous backup stores a point; zero for a single backup
+   */
+  CompletionStage<Done> backupStored(long beganMillis, Duration interval);
+
+  /** Records that backups are no longer in use. Fails like {@link #backupStored}. */
+  CompletionStage<Done> forgetBackups();
 
   /**
    * Starts to freeze the site, unless that has been done, and waits a few seconds for the freeze to

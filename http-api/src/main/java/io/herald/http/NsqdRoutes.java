@@ -39,6 +39,7 @@ import io.herald.http.metrics.NodeMetrics;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
+import io.herald.http.route.Access;
 import io.herald.http.route.ApiDescription;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.CallerBroker;
@@ -55,6 +56,7 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -203,6 +205,8 @@ public final class NsqdRoutes implements HttpSite {
     routes
         .addOwn("GET", "/audit", READ_NODE, NsqdRoutes::audit)
         .addOwn("GET", "/backup", ADMIN_NODE, exchange -> backup(exchange, status))
+        .addOwn("POST", "/backup/stored", Access.BACKUP, exchange -> backupStored(exchange, status))
+        .addOwn("DELETE", "/backup/stored", ADMIN_NODE, any -> status.forgetBackups())
         .add("GET", "/config/:", MONITOR_NODE, config::config)
         .addReading("PUT", "/config/:", ADMIN_NODE, config::config)
         .addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan)
@@ -282,6 +286,17 @@ public final class NsqdRoutes implements HttpSite {
         backups.remove(exchange);
       }
     };
+  }
+
+  private static CompletionStage<Done> backupStored(Exchange exchange, NodeStatus status) {
+    QueryParameters query = exchange.query();
+    long began = query.number("began", 1, Long.MAX_VALUE, 0);
+    if (began == 0) {
+      throw HttpError.invalid("began: missing; add the time in milliseconds since 1970");
+    }
+    Optional<Duration> interval =
+        query.duration("interval", Duration.ofMillis(1), Duration.ofDays(365));
+    return status.backupStored(began, interval.orElse(Duration.ZERO));
   }
 
   /** The routes, which also authorize requests that are forwarded to other nodes. */

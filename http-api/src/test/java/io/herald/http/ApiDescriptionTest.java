@@ -78,7 +78,7 @@ class ApiDescriptionTest {
       case READ_TOPIC, READ_NODE, SEARCH_TOPIC, SEARCH_NODE -> "read";
       case PUBLISH -> "publish";
       case CONSUME -> "consume";
-      case IMPORT, ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> "admin";
+      case IMPORT, BACKUP, ADMIN_TOPIC, ADMIN_ANY, ADMIN_NODE -> "admin";
     };
   }
 

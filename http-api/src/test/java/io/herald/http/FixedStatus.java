@@ -12,6 +12,7 @@ import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -111,6 +112,16 @@ final class FixedStatus implements NodeStatus {
       };
     }
     return new ByteArrayInputStream(topics.toString().getBytes(UTF_8));
+  }
+
+  @Override
+  public CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
+    return forgetBackups();
+  }
+
+  @Override
+  public CompletionStage<Done> forgetBackups() {
+    return CompletableFuture.completedFuture(Done.getInstance());
   }
 
   @Override

@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -87,6 +88,7 @@ public final class StatusCommand implements Callable<Integer> {
       double outRate,
       long bytes,
       long diskBytes,
+      Optional<ClusterResponse.Site> site,
       List<NodeRow> nodes,
       List<Integer> unavailableGroups,
       List<String> incomplete,
@@ -147,6 +149,7 @@ public final class StatusCommand implements Callable<Integer> {
         totalRate(traffic.topics(), Topic::outRate),
         total(traffic.topics(), Topic::bytes),
         traffic.hasDiskSizes() ? total(traffic.topics(), Topic::diskBytes) : DiskUsage.UNKNOWN,
+        known.site(),
         nodes,
         known.unavailableGroups(),
         traffic.responses().problems(names(nodes)),
@@ -275,7 +278,7 @@ public final class StatusCommand implements Callable<Integer> {
             .formatted(Human.rate(status.inRate()), Human.rate(status.outRate()));
     List<String> server = List.of("Server", status.server() + version);
     boolean isUnknown = status.topics() == 0 && !status.incomplete().isEmpty();
-    return TextTable.lines(
+    List<List<String>> rows =
         isUnknown
             ? List.of(server, List.of("Topics", "unknown"))
             : List.of(
@@ -284,7 +287,17 @@ public final class StatusCommand implements Callable<Integer> {
                 List.of("Messages", messages),
                 List.of("Dead letters", Long.toString(status.deadLetters())),
                 List.of("Per second", rates),
-                size(status, traffic)));
+                size(status, traffic));
+    return TextTable.lines(Stream.concat(rows.stream(), lastBackup(status).stream()).toList());
+  }
+
+  private static Optional<List<String>> lastBackup(Status status) {
+    return status
+        .site()
+        .flatMap(ClusterResponse.Site::backup)
+        .map(
+            backup ->
+                List.of("Last backup", Human.duration(Duration.ofMillis(backup.ageMs())) + " ago"));
   }
 
   private static List<String> lines(Status status, Traffic traffic) {

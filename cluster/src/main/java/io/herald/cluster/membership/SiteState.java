@@ -1,5 +1,6 @@
 package io.herald.cluster.membership;
 
+import java.util.Comparator;
 import java.util.Optional;
 
 /**
@@ -8,9 +9,9 @@ import java.util.Optional;
  *
  * @param step counts the changes of the {@link Phase}, so that the higher value is the newer one
  */
-public record SiteState(long step) {
+public record SiteState(long step, LastBackup backup) {
   public static final String FILE = "site-state.json";
-  public static final SiteState INITIAL = new SiteState(0);
+  public static final SiteState INITIAL = new SiteState(0, new LastBackup(0, 0, 0));
 
   private static final Phase[] PHASES = Phase.values();
 
@@ -26,6 +27,21 @@ public record SiteState(long step) {
     /** No message is in flight anywhere, and the last writes are completing. */
     SEALING,
     FROZEN
+  }
+
+  /**
+   * The newest backup that has been stored.
+   *
+   * @param version higher for a later change; at least the time of that change, so that a change on
+   *     a node with an outdated copy takes effect too
+   * @param beganMillis when its capture began, since the epoch; 0 if backups are not in use
+   * @param intervalMillis the interval of the site's continuous backup; 0 if it has none
+   */
+  public record LastBackup(long version, long beganMillis, long intervalMillis) {
+    private static final Comparator<LastBackup> ORDER =
+        Comparator.comparingLong(LastBackup::version)
+            .thenComparingLong(LastBackup::beganMillis)
+            .thenComparingLong(LastBackup::intervalMillis);
   }
 
   /**
@@ -56,11 +72,34 @@ public record SiteState(long step) {
     return at(step - step % PHASES.length + PHASES.length);
   }
 
+  /**
+   * Records a stored backup. One without an interval (0) keeps the known interval, or a nightly
+   * file would hide a stalled continuous backup. Times in the future come from a wrong clock, and
+   * must not hide later backups.
+   */
+  public SiteState backedUp(long beganMillis, long intervalMillis, long nowMillis) {
+    long known = backup.beganMillis > nowMillis ? 0 : backup.beganMillis;
+    return withBackup(
+        Math.max(known, Math.min(beganMillis, nowMillis)),
+        intervalMillis > 0 ? intervalMillis : backup.intervalMillis,
+        nowMillis);
+  }
+
+  public SiteState withoutBackup(long nowMillis) {
+    return withBackup(0, 0, nowMillis);
+  }
+
+  private SiteState withBackup(long beganMillis, long intervalMillis, long nowMillis) {
+    long version = Math.max(backup.version + 1, nowMillis);
+    return new SiteState(step, new LastBackup(version, beganMillis, intervalMillis));
+  }
+
   public SiteState merge(SiteState other) {
-    return at(Math.max(step, other.step));
+    boolean isNewer = LastBackup.ORDER.compare(other.backup, backup) > 0;
+    return new SiteState(Math.max(step, other.step), isNewer ? other.backup : backup);
   }
 
   private SiteState at(long next) {
-    return new SiteState(next);
+    return new SiteState(next, backup);
   }
 }

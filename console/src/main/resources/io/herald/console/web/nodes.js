@@ -23,6 +23,7 @@ export function draw(page, data) {
   const isReplicated = data.groups.length > 0;
   return html`<div class="title"><h1>Nodes</h1>
       ${data.members.length > 1 && data.cluster ? html`<span class="soft">Cluster ${data.cluster}</span>` : nothing}
+      ${data.backup ? html`<span class="soft">Last backup ${duration(data.backup.age_ms)} ago</span>` : nothing}
       ${mayChange && data.groups.some(needsRecovery) ? html`<div class="actions">${recoverButton(page, data)}</div>` : nothing}</div>
     ${data.alerts.map(alert => html`<p class="failure alert">${alert}</p>`)}
     <div class="scroll"><table aria-label="Nodes">

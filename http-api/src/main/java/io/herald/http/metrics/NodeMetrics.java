@@ -85,6 +85,7 @@ public final class NodeMetrics {
     stats.leases().ifPresent(scrape::addLeases);
     ClusterResponse view = cluster.get();
     scrape.addMembers(view);
+    view.lastBackup().ifPresent(scrape::addBackup);
     scrape.all.addAll(RaftMetrics.of(view));
     scrape.all.addAll(RiskMetrics.ofNode(stats));
     scrape.all.addAll(BusyMetrics.of(stats.busyTimes()));
@@ -166,6 +167,19 @@ public final class NodeMetrics {
           stats.connectionCounters().open());
       gauge("herald_clients", "NSQ client connections over TCP.", stats.connections().size());
       budgets();
+    }
+
+    void addBackup(ClusterResponse.Backup backup) {
+      gauge(
+          "herald_backup_last_point_timestamp_seconds",
+          "When the newest stored backup began, since 1970. Absent until backups are in use.",
+          backup.beganMs() / 1000.0);
+      if (backup.intervalMs() > 0) {
+        gauge(
+            "herald_backup_interval_seconds",
+            "How often the continuous backup stores a point. Absent if there is none.",
+            backup.intervalMs() / 1000.0);
+      }
     }
 
     void addReloads(BrokerStats.Reloads reloads) {

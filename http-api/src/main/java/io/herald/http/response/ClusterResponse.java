@@ -4,6 +4,9 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.membership.VoterLinks;
+import io.herald.common.text.GoDuration;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -54,9 +57,10 @@ public record ClusterResponse(
    *
    * @param frozen whether a freeze has been started
    * @param freezePending what that freeze waits for; empty once it is complete
+   * @param backup empty unless backups are in use
    */
   @JsonInclude(JsonInclude.Include.NON_ABSENT)
-  public record Site(boolean frozen, Optional<String> freezePending) {
+  public record Site(boolean frozen, Optional<String> freezePending, Optional<Backup> backup) {
     private List<String> alerts() {
       List<String> alerts = new ArrayList<>();
       if (frozen) {
@@ -66,7 +70,37 @@ public record ClusterResponse(
                     .orElse("The site is frozen.")
                 + " It rejects publishes and delivers nothing until you run herald cluster unfreeze.");
       }
+      backup.flatMap(Backup::alert).ifPresent(alerts::add);
       return alerts;
+    }
+  }
+
+  /**
+   * The newest stored backup of all topics.
+   *
+   * @param beganMs when its capture began, since the epoch
+   * @param intervalMs the interval of the continuous backup; 0 if there is none
+   */
+  public record Backup(long beganMs, long ageMs, long intervalMs) {
+    // HeraldBackupTooOld in alerts.yml has the same limits.
+    private static final int MISSED_POINTS_MAX = 3;
+    private static final Duration RESTART_TIME = Duration.ofMinutes(2);
+    private static final Duration DAILY_AGE_MAX = Duration.ofHours(30);
+
+    private Optional<String> alert() {
+      long limit =
+          intervalMs > 0
+              ? MISSED_POINTS_MAX * intervalMs + RESTART_TIME.toMillis()
+              : DAILY_AGE_MAX.toMillis();
+      String text =
+          "The last stored backup began %s ago. Check %s. If it is no longer used, send DELETE /backup/stored to this node.";
+      return Optional.of(
+              text.formatted(
+                  GoDuration.format(Duration.ofMillis(ageMs).truncatedTo(ChronoUnit.MINUTES)),
+                  intervalMs > 0
+                      ? "the process that runs herald backup --follow"
+                      : "the backup job"))
+          .filter(any -> ageMs > limit);
     }
   }
 
@@ -121,6 +155,10 @@ public record ClusterResponse(
 
   public ClusterResponse withSite(Optional<Site> state) {
     return new ClusterResponse(cluster, self, leader, members, nodes, groups, warnings, state);
+  }
+
+  public Optional<Backup> lastBackup() {
+    return site.flatMap(Site::backup);
   }
 
   /** This response for a caller that may not see all topics. */

@@ -47,6 +47,8 @@ public enum Access {
   ADMIN_TOPIC(Role.ADMIN, true, false),
   /** Importing messages into the query's topic. Its many batches would flood the audit log. */
   IMPORT(Role.ADMIN, true, false),
+  /** A request that a continuous backup repeats so often that it would flood the audit log. */
+  BACKUP(Role.ADMIN, false, true),
   /** A change for which the route itself checks the topics, because the query names none. */
   ADMIN_ANY(Role.ADMIN, false, false),
   /** Changing the node, or inspecting its process. */
@@ -81,7 +83,7 @@ public enum Access {
   boolean allowsCrossSite() {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, CONSUME -> false;
-      case ADMIN_TOPIC, IMPORT, ADMIN_ANY, ADMIN_NODE -> false;
+      case ADMIN_TOPIC, IMPORT, BACKUP, ADMIN_ANY, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS, PUBLISH -> true;
       case MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> true;
       case READ_TOPIC, READ_NODE -> true;
@@ -104,6 +106,6 @@ public enum Access {
 
   /** Whether permitted requests are also audited. */
   boolean isAudited() {
-    return role == Role.ADMIN && this != IMPORT;
+    return role == Role.ADMIN && this != IMPORT && this != BACKUP;
   }
 }

@@ -794,6 +794,23 @@ nsqd:
     query: {'topic?': 'string[] The topics; defaults to all.'}
     returns: {application/octet-stream: binary The archive.}
     errors: {409: NO_BACKUP}
+  POST /backup/stored:
+    id: recordBackup
+    tag: Node
+    role: admin
+    summary: Record that a backup of all topics has been stored
+    description: '`herald backup` sends this request. All nodes of a replicated cluster then export the time, and warn if it gets too old. The request is not audited.'
+    query:
+      began: int64 When the capture began, in milliseconds since 1970.
+      interval?: string How often a continuous backup stores a point, such as `5s`. Without it, the last known interval stays in effect.
+    errors: {409: NO_BACKUP, 503: NOT_AVAILABLE}
+  DELETE /backup/stored:
+    id: forgetBackups
+    tag: Node
+    role: admin
+    summary: Forget the time and interval of the last backup
+    description: This ends the warning and the alert after you have stopped making backups, or have replaced a continuous backup with daily ones. It deletes no backup.
+    errors: {409: NO_BACKUP, 503: NOT_AVAILABLE}
 
   GET /debug/pprof/: &diagnostics
     id: listDiagnostics
@@ -1741,6 +1758,12 @@ schemas:
     fields:
       frozen: boolean Whether a freeze has been started.
       freeze_pending?: string What that freeze waits for; absent once it is complete.
+      backup?: LastBackup Absent unless backups are in use.
+  LastBackup:
+    fields:
+      began_ms: int64 When the newest stored backup began, in milliseconds since 1970.
+      age_ms: int64
+      interval_ms: int64 The interval of the continuous backup; 0 if there is none.
   StoreNode:
     fields:
       address: string The cluster address.

@@ -173,6 +173,13 @@ class ReplicatedClusterTest {
       node.await(() -> node.http.get("/ready").text().contains("the site is frozen"));
       assertThat(node.http.post("/pub?topic=t", "rejected").text()).contains("the site is frozen");
     }
+    third.http.change("/backup/stored?began=1000&interval=5s");
+    for (Node node : nodes) {
+      node.await(
+          () -> node.http.get("/metrics").text().contains("\nherald_backup_interval_seconds 5"));
+    }
+    assertThat(new HttpProbe(first.console).get("/view/nodes").text())
+        .contains("age_ms", "The site is frozen", "The last stored backup began");
     HeraldTool.run("cluster", "unfreeze", "--server=" + text(first.api));
     for (Node node : nodes) {
       assertThat(node.http.get("/ready").text()).doesNotContain("frozen");
