@@ -1,7 +1,5 @@
 package io.herald.broker.channel;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
@@ -14,7 +12,6 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
-import java.util.Map;
 
 /**
  * Extracts the ordering keys of messages, as a channel's {@code order-by} setting specifies. Not
@@ -105,15 +102,9 @@ public final class OrderingKeys {
    */
   String headersToKeep(MessageBatch batch, long offset) {
     String json = batch.metadata().headers().of(offset);
-    String name = orderBy.kind() == OrderBy.Kind.PUBLISHER ? batch.publisherName(offset) : "";
-    if (name.isEmpty() || !inHeaders(json).isEmpty()) {
-      return json;
-    }
-    String named = Headers.toJson(Map.of(PUBLISHER_HEADER, name));
-    if (Headers.isAny(json)) { // the other headers stay exactly as they were published
-      named = named.substring(0, named.length() - 1) + "," + json.substring(json.indexOf('{') + 1);
-    }
-    return named.getBytes(UTF_8).length <= Headers.BYTES_MAX ? named : json;
+    return orderBy.kind() == OrderBy.Kind.PUBLISHER
+        ? Headers.withPublisher(json, batch.publisherName(offset))
+        : json;
   }
 
   /** The size of all headers and bodies that were searched for keys. */

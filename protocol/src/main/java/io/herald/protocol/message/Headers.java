@@ -310,6 +310,18 @@ public record Headers(
     }
   }
 
+  /** Adds {@link #PUBLISHER} to a message's headers, unless they have it or lack the room. */
+  public static String withPublisher(String json, String name) {
+    if (name.isEmpty() || !valueIn(json, PUBLISHER).isEmpty()) {
+      return json;
+    }
+    String named = toJson(Map.of(PUBLISHER, name));
+    if (isAny(json)) { // the other headers stay exactly as they were published
+      named = named.substring(0, named.length() - 1) + "," + json.substring(json.indexOf('{') + 1);
+    }
+    return named.getBytes(StandardCharsets.UTF_8).length <= BYTES_MAX ? named : json;
+  }
+
   /** Whether a message's headers include {@code priority=low}. */
   private static boolean isLowPriority(String json) {
     return json.contains(PRIORITY) && valueIn(json, PRIORITY).equals(LOW);
