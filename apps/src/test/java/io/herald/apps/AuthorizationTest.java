@@ -334,6 +334,20 @@ class AuthorizationTest {
   }
 
   @Test
+  void importedDeadLettersNeedAccessToTheTopicThatTheyName() throws Exception {
+    expect(200, "team", "nsqd POST /topic/create?topic=shop.imported");
+    String site = json("/import/store").path("site_id").asText();
+    String request = "nsqd POST /import/messages?topic=shop.imported&layout=dead_letters&once=1";
+    for (String source : List.of("bank", "shop")) {
+      String letter =
+          "{\"topic\":\"%s\",\"id\":\"%016d\",\"at\":\"2027-01-01T00:00:00Z\",\"body\":\"x\"}"
+              .formatted(source, 1);
+      String batch = "\0\0\0" + (char) letter.length() + "\0".repeat(8) + letter + "\0".repeat(12);
+      expect(source.equals("shop") ? 200 : 403, "team", request + "&site_id=" + site + " " + batch);
+    }
+  }
+
+  @Test
   void releasingBlockedMessagesNeedsAccessToTheDeadLetterTopic() throws Exception {
     String blocking = "\"order-by\":\"key\",\"order-on-failure\":\"block\"";
     declare("blocker", "blocking", blocking);

@@ -136,6 +136,12 @@ class OpenApiTest {
     nsqd.call(404, "POST /import/messages" + undeclared + "&once=1", message);
     nsqd.call(400, "POST /import/messages" + target + "&once=1", message + "y");
     nsqd.call(200, "POST /import/messages" + target + "&once=1", message);
+    nsqd.call(400, "POST /import/messages" + target + "&once=2&layout=full", message);
+    nsqd.call(400, "POST /import/messages" + target + "&once=2&partition=1", message);
+    String full = message + "\0".repeat(12);
+    nsqd.call(200, "POST /import/messages" + target + "&once=3&layout=full&partition=0", full);
+    String letters = "POST /import/messages?topic=imported&once=2&layout=dead_letters&site_id=";
+    nsqd.call(400, letters + site, full);
     nsqd.call(200, "POST /topic/config?topic=imported&limit-bytes=80", "");
     nsqd.call(400, "POST /import/messages" + target + "&once=2", message);
   }

@@ -91,6 +91,14 @@ public interface Broker {
   }
 
   /**
+   * Publishes framed messages, which the topic's rate limit never rejects.
+   *
+   * @param partition as for {@link #publishTo}
+   */
+  CompletionStage<Published> publishAdmitted(
+      TopicName topic, int partition, FramedMessages messages);
+
+  /**
    * Creates the topic unless it exists.
    *
    * @param partitions number of partitions; 0 = the default-partitions setting

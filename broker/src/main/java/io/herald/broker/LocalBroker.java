@@ -648,6 +648,12 @@ public final class LocalBroker implements Broker {
   }
 
   @Override
+  public CompletionStage<Published> publishAdmitted(
+      TopicName topic, int partition, FramedMessages messages) {
+    return publisher.publish(topic, "", partition, messages, Waiting.ADMITTED, Cancellation.NONE);
+  }
+
+  @Override
   public CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered) {
     TopicSpec spec = new TopicSpec(partitions, isOrdered);
     return topicRequests.change(replyTo -> new TopicsProtocol.CreateTopic(topic, spec, replyTo));

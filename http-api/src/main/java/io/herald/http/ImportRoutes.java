@@ -9,7 +9,9 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import akka.Done;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.imports.ImportBatch;
+import io.herald.broker.imports.ImportBatch.Layout;
 import io.herald.broker.imports.ImportService;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.broker.request.Published;
@@ -17,15 +19,18 @@ import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
+import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
+import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/** The endpoints of {@code herald import}. */
+/** The endpoints of {@code herald import} and {@code herald restore --topic}. */
 record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize) {
   private static final int KEY_CHARACTERS_MAX = 128;
 
@@ -59,13 +64,15 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
   }
 
   private CompletionStage<HttpResponse> append(Exchange exchange) {
-    requireSite(exchange);
     Target target = target(exchange);
     String key = exchange.query().require("once", "MISSING_ARG_ONCE");
     if (key.isEmpty() || key.length() > KEY_CHARACTERS_MAX) {
       throw HttpError.invalid("once: must have 1 to " + KEY_CHARACTERS_MAX + " characters");
     }
-    long bytesMax = ImportBatch.encodedBytesMax(maxMsgSize);
+    int partition = (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION, 0);
+    Layout layout = layout(exchange, target);
+    requireSite(exchange);
+    long bytesMax = layout.encodedBytesMax(maxMsgSize);
     long bytes = Math.min(exchange.expectedBytes(bytesMax), bytesMax);
     if (bytes > runtime.memory().bytesMax()) {
       throw HttpError.tooBigForMemory();
@@ -76,8 +83,23 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
         reservation ->
             exchange
                 .body(bytesMax, new HttpError(413, "BODY_TOO_BIG"))
-                .thenCompose(body -> imports.append(target, DedupKey.of(key), decode(body)))
+                .thenApply(body -> decode(exchange, body, layout))
+                .thenCompose(batch -> imports.append(target, partition, DedupKey.of(key), batch))
                 .thenApply(ImportRoutes::stored));
+  }
+
+  private static Layout layout(Exchange exchange, Target target) {
+    Layout layout =
+        switch (exchange.query().find("layout").orElse("plain")) {
+          case "plain" -> Layout.PLAIN;
+          case "full" -> Layout.FULL;
+          case "dead_letters" -> Layout.DEAD_LETTERS;
+          default -> throw HttpError.invalid("layout: must be one of plain, full, dead_letters");
+        };
+    if (layout == Layout.DEAD_LETTERS && target.channel().isPresent()) {
+      throw HttpError.invalid("channel: dead letters go to all channels of their topic");
+    }
+    return layout;
   }
 
   private static HttpResponse stored(Published batch) {
@@ -85,11 +107,28 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
         .addHeader(RawHeader.create("Herald-Message-Id", MessageId.toString(batch.firstId())));
   }
 
-  private ImportBatch decode(byte[] body) {
+  private ImportBatch decode(Exchange exchange, byte[] body, Layout layout) {
     try {
-      return ImportBatch.decode(body, maxMsgSize);
+      ImportBatch batch = ImportBatch.decode(body, layout, maxMsgSize);
+      if (layout == Layout.DEAD_LETTERS) {
+        batch.messages().forEach(each -> authorize(exchange, each));
+      }
+      return batch;
     } catch (IllegalArgumentException invalid) {
       throw HttpError.invalid("body: " + invalid.getMessage());
+    }
+  }
+
+  /** A redrive publishes a dead letter to the topic that it names. */
+  private static void authorize(Exchange exchange, ImportBatch.Message letter) {
+    TopicName source =
+        DeadLetter.parse(letter.body())
+            .map(DeadLetter::topic)
+            .filter(TopicName::isValid)
+            .map(TopicName::new)
+            .orElseThrow(() -> HttpError.invalid("body: a message is not a dead letter"));
+    if (!exchange.caller().orElse(Caller.ANONYMOUS).mayUse(source.value())) {
+      throw HttpGate.forbidden(source);
     }
   }
 }

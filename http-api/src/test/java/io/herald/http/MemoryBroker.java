@@ -142,6 +142,12 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
+  public CompletionStage<Published> publishAdmitted(
+      TopicName topic, int partition, FramedMessages messages) {
+    return publish(topic, messages, Cancellation.NONE);
+  }
+
+  @Override
   public CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered) {
     if (isOrdered && stats.topics().containsKey(topic) && !ordered.contains(topic)) {
       return CompletableFuture.failedStage(new BrokerException(Reason.NOT_ORDERED, "plain"));

@@ -57,6 +57,11 @@ public record FramedMessages(
     return new Deferrals(indexes, delays);
   }
 
+  /** These messages with other delays, in milliseconds and by zero-based index. */
+  public FramedMessages with(Deferrals delays) {
+    return new FramedMessages(frames, count, bodyBytes, delays, metadata, isForOverflow);
+  }
+
   public FramedMessages forOverflow() {
     return new FramedMessages(frames, count, bodyBytes, deferrals, metadata, true);
   }

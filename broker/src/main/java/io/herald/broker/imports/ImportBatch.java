@@ -1,7 +1,14 @@
 package io.herald.broker.imports;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.Headers;
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -14,8 +21,16 @@ import java.util.List;
  *   │ body size │ timestamp (ns) │ body …
  *   └───────────┴────────────────┴────────
  * </pre>
+ *
+ * <p>Unless the layout is plain, each body is followed by:
+ *
+ * <pre>
+ *   ┌─────────────────┬────────────┬─────┬────────────────┬─────────┐
+ *   │ due time (ms) 8 │ key size 2 │ key │ headers size 2 │ headers │
+ *   └─────────────────┴────────────┴─────┴────────────────┴─────────┘
+ * </pre>
  */
-public record ImportBatch(List<Message> messages) {
+public record ImportBatch(List<Message> messages, Layout layout) {
   /** A batch ends with the first message at which its {@link Message#storedBytes} reach this. */
   public static final int FULL_BYTES = 1 << 20;
 
@@ -25,53 +40,129 @@ public record ImportBatch(List<Message> messages) {
   public static final int MESSAGES_MAX = FULL_BYTES / STORED_OVERHEAD_BYTES;
 
   private static final int HEADER_BYTES = Integer.BYTES + Long.BYTES;
+  private static final int TRAILER_BYTES = Long.BYTES + 2 * Short.BYTES;
+
+  /** An upper bound for the fields of a dead letter other than its body. */
+  private static final int DEAD_LETTER_FIELDS_BYTES = 64 << 10;
+
+  /** What the messages of a batch consist of. */
+  public enum Layout {
+    /** A timestamp and a body, which is all that nsqd stores. */
+    PLAIN,
+    /** Also a due time, a partition key and headers. */
+    FULL,
+    /** Like {@link #FULL}, for dead letters that must remain redrivable. */
+    DEAD_LETTERS;
+
+    /** The largest body. Herald's own topics can contain dead letters, which exceed the limit. */
+    public long bodyBytesMax(long maxMsgSize) {
+      return this == PLAIN ? maxMsgSize : maxMsgSize * 4 / 3 + DEAD_LETTER_FIELDS_BYTES;
+    }
+
+    /** An upper bound for the size of an encoded batch. */
+    public long encodedBytesMax(long maxMsgSize) {
+      long trailer = this == PLAIN ? 0 : TRAILER_BYTES + DedupKey.BYTES_MAX + Headers.BYTES_MAX;
+      return FULL_BYTES + HEADER_BYTES + bodyBytesMax(maxMsgSize) + trailer;
+    }
+  }
 
   /**
    * One message.
    *
    * @param timestampNanos when it was first published, in nanoseconds since the epoch
+   * @param dueMillis it is deferred until this time, in milliseconds since the epoch; may be 0
+   * @param key its partition key; empty = none
+   * @param headers as JSON; empty = none
    */
-  public record Message(long timestampNanos, byte[] body) {
+  public record Message(
+      long timestampNanos, byte[] body, long dueMillis, String key, String headers) {
+    public Message(long timestampNanos, byte[] body) {
+      this(timestampNanos, body, 0, "", "");
+    }
+
     /** An upper bound for its size on disk, before compression. */
     public int storedBytes() {
-      return STORED_OVERHEAD_BYTES + body.length;
+      int due = dueMillis == 0 ? 0 : 2 * Long.BYTES;
+      return STORED_OVERHEAD_BYTES + body.length + due + storedBytes(key) + storedBytes(headers);
+    }
+
+    private static int storedBytes(String text) {
+      return text.isEmpty() ? 0 : STORED_OVERHEAD_BYTES + text.getBytes(UTF_8).length;
     }
   }
 
-  /** An upper bound for the size of an encoded batch. */
-  public static long encodedBytesMax(long bodyBytesMax) {
-    return FULL_BYTES + HEADER_BYTES + bodyBytesMax;
+  public ImportBatch(List<Message> messages) {
+    this(messages, Layout.PLAIN);
+  }
+
+  public long storedBytes() {
+    return messages.stream().mapToLong(Message::storedBytes).sum();
   }
 
   public byte[] encode() {
-    ByteBuffer out =
-        ByteBuffer.allocate(messages.stream().mapToInt(it -> HEADER_BYTES + it.body.length).sum());
-    messages.forEach(it -> out.putInt(it.body.length).putLong(it.timestampNanos).put(it.body));
-    return out.array();
+    ByteBuffer out = ByteBuffer.allocate(Math.toIntExact(storedBytes()));
+    for (Message each : messages) {
+      out.putInt(each.body.length).putLong(each.timestampNanos).put(each.body);
+      if (layout != Layout.PLAIN) {
+        put(put(out.putLong(each.dueMillis), each.key), each.headers);
+      }
+    }
+    return Arrays.copyOf(out.array(), out.position());
+  }
+
+  private static ByteBuffer put(ByteBuffer out, String text) {
+    byte[] bytes = text.getBytes(UTF_8);
+    return out.putShort((short) bytes.length).put(bytes);
   }
 
   /**
    * Decodes a batch.
    *
-   * @throws IllegalArgumentException if it is truncated, has no or too many messages, or has a body
-   *     that is empty or larger than {@code bodyBytesMax}
+   * @throws IllegalArgumentException if it is truncated, has no or too many messages, has a body
+   *     that is empty or too large, or has an invalid key or invalid headers
    */
-  public static ImportBatch decode(byte[] bytes, long bodyBytesMax) {
+  public static ImportBatch decode(byte[] bytes, Layout layout, long maxMsgSize) {
     List<Message> messages = new ArrayList<>();
     ByteBuffer in = ByteBuffer.wrap(bytes);
     do {
       int size = in.remaining() < HEADER_BYTES ? 0 : in.getInt();
       if (size < 1 || size > in.remaining() - Long.BYTES) {
         throw new IllegalArgumentException("message " + messages.size() + " is empty or truncated");
-      } else if (size > bodyBytesMax) {
+      } else if (size > layout.bodyBytesMax(maxMsgSize)) {
         throw new IllegalArgumentException("a message exceeds --max-msg-size");
       } else if (messages.size() == MESSAGES_MAX) {
         throw new IllegalArgumentException("more than " + MESSAGES_MAX + " messages");
       }
       Message message = new Message(in.getLong(), new byte[size]);
       in.get(message.body);
-      messages.add(message);
+      messages.add(layout == Layout.PLAIN ? message : withTrailer(message, in));
     } while (in.hasRemaining());
-    return new ImportBatch(messages);
+    return new ImportBatch(messages, layout);
+  }
+
+  private static Message withTrailer(Message plain, ByteBuffer in) {
+    try {
+      long dueMillis = in.getLong();
+      String key = text(in);
+      String headers = text(in);
+      if (!key.isEmpty() && !DedupKey.isValid(key)) {
+        throw new IllegalArgumentException("a partition key must have " + DedupKey.RULE);
+      }
+      boolean hasHeaders = !headers.isEmpty() && Headers.isAny(headers);
+      return new Message(
+          plain.timestampNanos, plain.body, dueMillis, key, hasHeaders ? headers : "");
+    } catch (BufferUnderflowException truncated) {
+      throw new IllegalArgumentException("the last message is truncated", truncated);
+    }
+  }
+
+  private static String text(ByteBuffer in) {
+    byte[] bytes = new byte[Short.toUnsignedInt(in.getShort())];
+    in.get(bytes);
+    try {
+      return UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+    } catch (CharacterCodingException binary) {
+      throw new IllegalArgumentException("keys and headers must be UTF-8", binary);
+    }
   }
 }

@@ -4,18 +4,21 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
 import io.herald.broker.Broker;
+import io.herald.broker.api.FramedMessages;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
@@ -24,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.LongStream;
 
 /**
  * Receives an import. It uses only ordinary broker requests, so it works on every store and while
@@ -115,13 +119,20 @@ public final class ImportService {
   }
 
   public CompletionStage<Status> status(Target target) {
+    return status(target, PARTITION);
+  }
+
+  private CompletionStage<Status> status(Target target, int partition) {
     return broker
         .ask(target.topic, new DescribePartition())
-        .thenApply(all -> status(target, all.as(PartitionDescription.class).get(PARTITION)))
+        .thenApply(all -> status(target, all.as(PartitionDescription.class).get(partition)))
         .exceptionallyCompose(failure -> recover(failure, Reason.TOPIC_NOT_FOUND, Status.MISSING));
   }
 
   private static Status status(Target target, PartitionDescription partition) {
+    if (partition == null) {
+      throw new BrokerException(Reason.INVALID, "topic " + target.topic + " has no such partition");
+    }
     long limit = partition.settings().limitBytes();
     Optional<Long> available =
         Optional.of(Math.max(0, limit - partition.contents().bytes())).filter(any -> limit > 0);
@@ -166,29 +177,64 @@ public final class ImportService {
             : new PauseTopic(true));
   }
 
+  public CompletionStage<Published> append(Target target, DedupKey key, ImportBatch batch) {
+    return append(target, PARTITION, key, batch);
+  }
+
   /**
    * Stores messages for a target that exists, unless they exceed its topic's size limit. The
    * publish limit does not apply. When the stage completes, they survive a power failure.
    *
+   * @param partition must exist, and may be the overflow
    * @param key the same for each attempt to store this batch
    */
-  public CompletionStage<Published> append(Target target, DedupKey key, ImportBatch batch) {
-    List<ImportBatch.Message> messages = batch.messages();
-    Timestamps.Builder timestamps = new Timestamps.Builder();
-    for (int n = 0; n < messages.size(); n++) {
-      timestamps.add(n, n + 1, Math.max(1, messages.get(n).timestampNanos()));
+  public CompletionStage<Published> append(
+      Target target, int partition, DedupKey key, ImportBatch batch) {
+    boolean areDeadLetters = batch.layout() == ImportBatch.Layout.DEAD_LETTERS;
+    if (areDeadLetters) {
+      requireDiskSpace(batch);
     }
-    PublishMetadata forAll = PUBLISHER.once(key).with(Headers.NONE.with(timestamps.build()));
+    // Only a message without a publisher and an audience counts as a dead letter.
+    PublishMetadata forAll = (areDeadLetters ? PublishMetadata.UNKNOWN : PUBLISHER).once(key);
     PublishMetadata metadata = target.channel.map(forAll::to).orElse(forAll);
-    List<byte[]> bodies = messages.stream().map(ImportBatch.Message::body).toList();
-    return status(target)
+    FramedMessages messages = framed(batch.messages(), metadata);
+    return status(target, partition)
         .thenApply(status -> requireRoom(target, status, batch))
         .thenCompose(
             status ->
-                broker.publishRest(
-                    target.topic, "", PARTITION, bodies, 0, metadata, true, Cancellation.NONE))
+                partition == MessageId.OVERFLOW_PARTITION
+                    ? broker.publishAdmitted(target.topic, PARTITION, messages.forOverflow())
+                    : broker.publishAdmitted(target.topic, partition, messages))
         .thenCompose(
             published -> BrokerException.afterStoring(store.sync()).thenApply(synced -> published));
+  }
+
+  private static FramedMessages framed(List<ImportBatch.Message> all, PublishMetadata metadata) {
+    Timestamps.Builder timestamps = new Timestamps.Builder();
+    Headers.Builder headers = new Headers.Builder();
+    for (int n = 0; n < all.size(); n++) {
+      ImportBatch.Message each = all.get(n);
+      timestamps.add(n, n + 1, Math.max(1, each.timestampNanos()));
+      headers.add(Headers.ofFirst(each.headers()).withKey(each.key(), 1), n);
+    }
+    long now = NodeClock.millis();
+    long[] deferred =
+        LongStream.range(0, all.size()).filter(n -> all.get((int) n).dueMillis() > now).toArray();
+    long[] delays = LongStream.of(deferred).map(n -> all.get((int) n).dueMillis() - now).toArray();
+    return FramedMessages.of(
+            all.stream().map(ImportBatch.Message::body).toList(),
+            0,
+            metadata.with(headers.build().with(timestamps.build())))
+        .with(deferred.length == 0 ? Deferrals.NONE : new Deferrals(deferred, delays));
+  }
+
+  /** The broker would let dead letters fill the space that is reserved for consumers. */
+  private void requireDiskSpace(ImportBatch batch) {
+    for (Disk disk : store.disks()) {
+      if (disk.availableBytes.filter(available -> available < batch.storedBytes()).isPresent()) {
+        throw new BrokerException(Reason.NOT_AVAILABLE, disk.name + " has too little free space");
+      }
+    }
   }
 
   /**
@@ -196,7 +242,7 @@ public final class ImportService {
    * drop its oldest messages.
    */
   private static Status requireRoom(Target target, Status status, ImportBatch batch) {
-    long bytes = batch.messages().stream().mapToLong(ImportBatch.Message::storedBytes).sum();
+    long bytes = batch.storedBytes();
     if (!status.exists) {
       throw target.channel.isPresent() ? BrokerException.noChannel() : BrokerException.noTopic();
     } else if (status.availableBytes.filter(available -> available < bytes).isPresent()) {

@@ -122,6 +122,12 @@ public final class CallerBroker implements Broker {
   }
 
   @Override
+  public CompletionStage<Published> publishAdmitted(
+      TopicName topic, int partition, FramedMessages messages) {
+    return on(topic, () -> broker.publishAdmitted(topic, partition, messages));
+  }
+
+  @Override
   public CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered) {
     return on(topic, () -> broker.createTopic(topic, partitions, isOrdered));
   }

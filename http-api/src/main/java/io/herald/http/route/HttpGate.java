@@ -423,7 +423,7 @@ public final class HttpGate {
   }
 
   /** The error for a request that also uses a forbidden topic that is not in its query. */
-  static HttpError forbidden(TopicName topic) {
+  public static HttpError forbidden(TopicName topic) {
     return new HttpError(
         403,
         "FORBIDDEN",

@@ -530,7 +530,7 @@ nsqd:
     tag: Import
     role: monitor
     summary: Get the store's identity and free space
-    description: The endpoints under `/import` serve `herald import`. Each is safe to repeat.
+    description: The endpoints under `/import` serve `herald import` and `herald restore --topic`. Each is safe to repeat.
     returns: ImportStore
   GET /import/status:
     id: getImportStatus
@@ -561,7 +561,9 @@ nsqd:
       <<: *importTarget
       <<: *importSite
       once: string A deduplication key of up to 128 characters.
-    body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. A request has at most 1 MiB plus one message, and 16,384 messages.'}
+      partition?: 0..1024=0 The partition, which must exist; 1024 is the overflow.
+      layout?: enum(plain,full,dead_letters)=plain With `full`, messages also have due times, partition keys and headers. `dead_letters` is the same for dead letters that can be redriven. It allows no `channel`, and the caller must be allowed to use the topics that the dead letters name.
+    body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. Unless the layout is `plain`, each body is followed by a due time in milliseconds (8 bytes), a partition key and headers as JSON, the last two each after its size (2 bytes). A request has at most 1 MiB plus one message, and 16,384 messages.'}
     returnsHeaders: {Herald-Message-Id: MessageId The ID of the first message.}
     errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: DIFFERENT_STORE, 413: BODY_TOO_BIG}
   POST /channel/redrive:
