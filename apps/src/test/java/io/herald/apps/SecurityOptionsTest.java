@@ -76,6 +76,7 @@ class SecurityOptionsTest {
       strings = {
         "pipe --tls from stdin to http --post=http://127.0.0.1:1",
         "verify --data-path=DIR --token=x",
+        "restore DIR/backup --data-path=DIR --token=x",
         "cluster recover --standalone --data-path=DIR --tls"
       })
   void aCommandThatContactsNoNodeRejectsTheOptions(String command) {

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
     })
 public final class ImportCommand implements Callable<Integer> {
   /** Long enough for a failover, or for a node to restart. */
-  private static final Duration RETRY_TIMEOUT = Duration.ofMinutes(2);
+  static final Duration RETRY_TIMEOUT = Duration.ofMinutes(2);
 
   private final PrintStream out;
   private final PrintStream err;
@@ -182,11 +182,7 @@ public final class ImportCommand implements Callable<Integer> {
       try {
         return request.send();
       } catch (NodeException failure) {
-        boolean isTemporary =
-            failure.isUnavailable()
-                || failure.isOutcomeUnknown()
-                || failure.getCause() instanceof IOException;
-        throw isTemporary
+        throw failure.isTemporary()
             ? new Unavailable(failure.getMessage())
             : new IOException(failure.getMessage(), failure);
       }

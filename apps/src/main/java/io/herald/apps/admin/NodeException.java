@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import java.io.IOException;
 import java.util.List;
 import java.util.stream.Collectors;
 
@@ -93,6 +94,11 @@ public final class NodeException extends Exception {
   /** Whether the node does not know if it has applied the request. */
   boolean isOutcomeUnknown() {
     return status == 504;
+  }
+
+  /** Whether repeating the request may succeed; the request must be safe to repeat. */
+  boolean isTemporary() {
+    return isUnavailable() || isOutcomeUnknown() || getCause() instanceof IOException;
   }
 
   /** Whether the node changed nothing, because the request would discard unfinished messages. */

@@ -11,6 +11,7 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -32,14 +33,20 @@ public final class RestoreCommand implements Callable<Integer> {
   @Parameters(paramLabel = "FILE", description = "The backup; - is standard input.")
   private String file;
 
-  @Option(
-      names = "--data-path",
-      required = true,
-      paramLabel = "DIR",
-      description = "A new or empty directory.")
+  @Option(names = "--data-path", paramLabel = "DIR", description = "A new or empty directory.")
   private Path dataPath;
 
+  @Option(
+      names = "--topic",
+      paramLabel = "TOPIC",
+      description =
+          "Instead of creating a directory, put this topic back into the running node or cluster"
+              + " at --server, with its settings, unfinished messages and dead letters.")
+  private String topic;
+
   @Mixin private ArchiveOptions archive;
+
+  @Mixin private HttpOptions node;
 
   public RestoreCommand(InputStream in, PrintStream err) {
     this.in = in;
@@ -48,6 +55,13 @@ public final class RestoreCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws NodeException {
+    node.require((topic == null) != (dataPath == null), "specify either --data-path or --topic");
+    if (topic != null) {
+      node.require(!file.equals("-"), "--topic cannot read the backup from standard input");
+      TopicRestore.run(node, topic, this::extract, err);
+      return 0;
+    }
+    node.requireNoSecurityFlags("--data-path");
     try (InputStream backup = file.equals("-") ? in : Files.newInputStream(Path.of(file))) {
       Restore.run(
           new BufferedInputStream(backup),
@@ -60,6 +74,12 @@ public final class RestoreCommand implements Callable<Integer> {
     }
     err.println(dataPath + " is complete");
     return archive.check(manifests(), err) ? 0 : 1;
+  }
+
+  private void extract(Set<String> topics, Path directory) throws IOException {
+    try (InputStream backup = new BufferedInputStream(Files.newInputStream(Path.of(file)))) {
+      Restore.run(backup, directory, BackupCommand.progress("read", err, System::nanoTime));
+    }
   }
 
   private MissingSegments manifests() throws NodeException {

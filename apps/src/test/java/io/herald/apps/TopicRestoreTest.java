@@ -1,0 +1,352 @@
+package io.herald.apps;
+
+import static io.herald.apps.NodeUnderTest.next;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.testkit.Await;
+import io.herald.testkit.NsqConnection;
+import io.herald.testkit.ReceivedMessage;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code herald restore --topic} into a running node. Each test has its own topics. */
+class TopicRestoreTest {
+  private static final Duration DELAY = Duration.ofMinutes(30);
+
+  @TempDir private static Path directory;
+  private static NodeUnderTest node;
+
+  @BeforeAll
+  static void start() throws Exception {
+    node = new NodeUnderTest(directory.resolve("data"), "--segment-bytes=1MiB");
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    node.stop();
+  }
+
+  @Test
+  void eachChannelGetsItsUnfinishedMessagesWithTheirDetails() throws Exception {
+    create("a&partition_num=2", "billing", "audit");
+    node.post("/topic/config?topic=a&retention-age=240h&publish-rate=1000");
+    node.post("/channel/config?topic=a&channel=billing&max-attempts=3");
+    for (int n = 0; n < 6; n++) {
+      node.publish("a&header.n=" + n + "&key=k" + n, "m" + n);
+    }
+    node.publish("a&defer=" + DELAY.toMillis(), "later");
+    List<ReceivedMessage> before;
+    try (NsqConnection consumer = node.consumer("a", "billing", 6)) {
+      before = take(consumer, 6);
+      for (ReceivedMessage each : before) {
+        if (each.text().equals("m0")) {
+          consumer.req(each.id(), DELAY);
+        } else if (!each.text().equals("m3")) {
+          consumer.fin(each.id());
+        }
+      }
+      awaitLag("a", "billing", 3);
+    }
+    node.post("/channel/pause?topic=a&channel=audit");
+    List<JsonNode> settings = settings("a", "billing");
+    List<String> details = details("a", "audit");
+    Instant due = dueTime("a", "billing", "m0");
+    backUpAndDelete("a");
+
+    assertThat(restore(0, "a")).contains("2 channels, 10 unfinished messages and 0 dead letters");
+
+    assertThat(settings("a", "billing")).isEqualTo(settings);
+    assertThat(details("a", "audit")).hasSize(6).containsExactlyInAnyOrderElementsOf(details);
+    assertThat(channel("a", "audit").path("paused").asBoolean()).isTrue();
+    try (NsqConnection consumer = node.consumer("a", "billing", 6)) {
+      ReceivedMessage only = next(consumer);
+      assertThat(only.text()).isEqualTo("m3");
+      assertThat(before)
+          .anyMatch(old -> old.text().equals("m3") && old.timestamp() == only.timestamp());
+      Await.until("m0 is deferred", () -> bodies("a", "billing", "deferred"), it -> it.size() == 2);
+      assertThat(bodies("a", "billing", "deferred")).containsExactlyInAnyOrder("m0", "later");
+      assertThat(dueTime("a", "billing", "m0")).isCloseTo(due, within(1, ChronoUnit.MINUTES));
+    }
+    assertThat(restore(1, "a")).contains("already exists and has 10 messages", "topic delete a");
+  }
+
+  @Test
+  void deadLettersAreNeitherLostNorDuplicated() throws Exception {
+    create("b", "own", "shares");
+    create("b2", "shares");
+    node.post("/channel/config?topic=b&channel=own&max-attempts=1");
+    for (String topic : List.of("b", "b2")) {
+      node.post(
+          "/channel/config?channel=shares&max-attempts=1&dead-letter-topic=bd&topic=" + topic);
+      node.publish(topic, "m0");
+      node.publish(topic, "m1");
+      fail(topic, "shares", 2);
+    }
+    fail("b", "own", 2);
+    node.post("/channel/redrive?topic=b&channel=own&contains=m0"); // for this channel alone
+    node.post("/topic/config?topic=b.own.dead&retention-age=99h");
+    JsonNode settings = node.get("/topic/config?topic=b.own.dead");
+    backUp("b");
+    node.post("/channel/redrive?topic=b&channel=shares&contains=m1"); // lost with the topic
+    node.post("/topic/delete?topic=b");
+    node.post("/topic/delete?topic=b.own.dead");
+
+    assertThat(restore(0, "b")).contains("1 unfinished message and 3 dead letters (1 still");
+    node.post("/topic/delete?topic=b");
+    assertThat(restore(0, "b")).contains("3 dead letters (3 still existed)");
+
+    assertThat(node.get("/topic/config?topic=b.own.dead")).isEqualTo(settings);
+    assertThat(bodies("b2", "shares", "dead")).containsExactly("m0", "m1");
+    for (String channel : List.of("own", "shares")) {
+      node.post("/channel/redrive?topic=b&channel=" + channel);
+      assertThat(bodies("b", channel, "ready")).containsExactly("m0", "m1");
+    }
+  }
+
+  @Test
+  void theDeadLettersOfADeletedDeadLetterTopicCanBeRedriven() throws Exception {
+    create("c", "work");
+    create("c.work.dead", "redrive", "alerts");
+    node.post("/channel/config?topic=c&channel=work&max-attempts=1");
+    node.publish("c", "m0");
+    node.publish("c", "m1");
+    fail("c", "work", 2);
+    node.post("/channel/redrive?topic=c&channel=work&contains=m0");
+    backUp("c.work.dead");
+    node.post("/topic/delete?topic=c.work.dead");
+
+    restore(0, "c.work.dead");
+
+    assertThat(bodies("c", "work", "dead")).containsExactly("m1");
+    assertThat(bodies("c.work.dead", "alerts", "ready")).hasSize(2);
+  }
+
+  @Test
+  void heldMessagesAreHeldAgain() throws Exception {
+    node.publish("d", "for the first channel");
+    create("d2", "work");
+    node.publish("d2", "released");
+    node.post("/topic/pause?topic=d2");
+    node.publish("d2", "held");
+    backUpAndDelete("d");
+    backUpAndDelete("d2");
+
+    restore(0, "d");
+    restore(0, "d2");
+
+    node.post("/channel/create?topic=d&channel=first");
+    assertThat(bodies("d", "first", "ready")).containsExactly("for the first channel");
+    assertThat(bodies("d2", "work", "ready")).containsExactly("released");
+    node.post("/topic/unpause?topic=d2");
+    assertThat(bodies("d2", "work", "ready")).containsExactly("released", "held");
+  }
+
+  @Test
+  void keysKeepTheirPartitionsInATopicThatClientsHaveCreatedAgain() throws Exception {
+    create("e&partition_num=2", "work");
+    node.post("/channel/config?topic=e&channel=work&order-by=key");
+    node.post("/topic/partition/expand?topic=e&partition_num=3");
+    for (int n = 0; n < 4; n++) {
+      node.publish("e&key=" + n % 2, "m" + n);
+    }
+    List<String> details = details("e", "work");
+    backUpAndDelete("e");
+    create("e&partition_num=3");
+    assertThat(restore(1, "e")).contains("already exists and has 3 partitions");
+    node.post("/topic/delete?topic=e");
+    create("e", "work", "new");
+
+    restore(0, "e");
+
+    JsonNode described = node.get("/topic/describe?topic=e");
+    assertThat(described.path("partitions")).hasSize(3);
+    assertThat(described.path("key_partitions").asInt()).isEqualTo(2);
+    assertThat(details("e", "work")).containsExactlyInAnyOrderElementsOf(details);
+    assertThat(bodies("e", "work", "ready")).containsSubsequence("m0", "m2");
+    assertThat(bodies("e", "new", "ready")).isEmpty();
+  }
+
+  @Test
+  void orderSurvives() throws Exception {
+    create("f&ordered=true", "work");
+    node.post("/channel/config?topic=f&channel=work&order-by=publisher");
+    node.publish("f", "m0");
+    backUpAndDelete("f");
+    create("f");
+    assertThat(restore(1, "f")).contains("already exists and is not ordered");
+    node.post("/topic/delete?topic=f");
+
+    restore(0, "f");
+
+    assertThat(node.get("/topic/describe?topic=f").path("ordered").asBoolean()).isTrue();
+    assertThat(details("f", "work")).singleElement().asString().contains("127.0.0.1");
+  }
+
+  @Test
+  void limitsDropNoRestoredMessages() throws Exception {
+    create("g", "one", "two", "three");
+    node.post("/topic/config?topic=g&when-limited=overflow");
+    node.publish("g&header.priority=low", "low");
+    node.post("/topic/config?topic=g&when-limited=&limit-bytes=4MiB&when-full=drop-oldest");
+    for (int n = 0; n < 6; n++) {
+      node.publish("g", "x".repeat(500_000));
+    }
+    List<String> details = details("g", "one");
+    backUpAndDelete("g");
+
+    assertThat(restore(0, "g")).contains("run herald topic config g limit-bytes=4MiB");
+
+    for (String channel : List.of("one", "two", "three")) {
+      awaitLag("g", channel, 7);
+    }
+    assertThat(node.get("/topic/describe?topic=g").at("/partitions/1/messages").asInt())
+        .isEqualTo(3);
+    assertThat(details("g", "one")).isNotEmpty().isSubsetOf(details);
+  }
+
+  /** A channel leaves most of these in the log, and its cursor lists them as finished. */
+  @Test
+  void manyDeferredMessagesSurvive() throws Exception {
+    create("h", "work");
+    String target = "/mpub?topic=h&defer=" + DELAY.toMillis();
+    var many =
+        HttpRequest.newBuilder(URI.create("http://" + node.running().http() + target))
+            .POST(BodyPublishers.ofString("later\n".repeat(5000), UTF_8));
+    assertThat(HttpClient.newHttpClient().send(many.build(), BodyHandlers.ofString()).body())
+        .isEqualTo("OK");
+    node.publish("h", "now");
+    try (NsqConnection consumer = node.consumer("h", "work", 1)) {
+      consumer.fin(next(consumer).id());
+      awaitLag("h", "work", 5000);
+    }
+    backUpAndDelete("h");
+
+    restore(0, "h");
+
+    awaitChannel("h", "work", it -> it.path("deferred").asInt() == 5000);
+  }
+
+  @Test
+  void aMissingTopicIsExplainedAndLeavesNothingBehind() throws Exception {
+    node.publish("i2", "another topic");
+    backUp("i");
+
+    String output = restore(1, "i");
+
+    assertThat(output).contains("the backup has no topic i", "--at");
+    node.get(404, "/topic/config?topic=i");
+    Matcher scratch = Pattern.compile("\\S+herald-restore-\\d+").matcher(output);
+    assertThat(scratch.find()).isTrue();
+    assertThat(Path.of(scratch.group())).doesNotExist();
+  }
+
+  private static void create(String topicAndOptions, String... channels) throws Exception {
+    node.post("/topic/create?topic=" + topicAndOptions);
+    for (String each : channels) {
+      node.post("/channel/create?channel=" + each + "&topic=" + topicAndOptions.split("&", 2)[0]);
+    }
+  }
+
+  /** A restart stores the cursors, which may otherwise lag. */
+  private static void backUp(String name) throws Exception {
+    node.restart();
+    node.herald("backup", directory.resolve(name + ".backup").toString());
+  }
+
+  private static void backUpAndDelete(String topic) throws Exception {
+    backUp(topic);
+    node.post("/topic/delete?topic=" + topic);
+  }
+
+  private static String restore(int exitCode, String topic) {
+    String backup = directory.resolve(topic + ".backup").toString();
+    return node.herald(List.of(exitCode), "restore", backup, "--topic=" + topic);
+  }
+
+  private static List<ReceivedMessage> take(NsqConnection consumer, int count) throws Exception {
+    List<ReceivedMessage> all = new ArrayList<>();
+    while (all.size() < count) {
+      all.add(next(consumer));
+    }
+    return all;
+  }
+
+  private static void fail(String topic, String channel, int count) throws Exception {
+    try (NsqConnection consumer = node.consumer(topic, channel, count)) {
+      for (ReceivedMessage each : take(consumer, count)) {
+        consumer.req(each.id(), Duration.ZERO);
+      }
+      awaitLag(topic, channel, 0);
+    }
+  }
+
+  private static JsonNode channel(String topic, String channel) throws Exception {
+    for (JsonNode each : node.get("/topic/describe?topic=" + topic).path("channels")) {
+      if (each.path("channel").asText().equals(channel)) {
+        return each;
+      }
+    }
+    throw new AssertionError("no channel " + channel);
+  }
+
+  private static void awaitChannel(String topic, String channel, Predicate<JsonNode> isExpected)
+      throws Exception {
+    Await.until("the counts of " + channel, () -> channel(topic, channel), isExpected);
+  }
+
+  private static void awaitLag(String topic, String channel, int unfinished) throws Exception {
+    awaitChannel(topic, channel, it -> it.path("lag_messages").asInt() == unfinished);
+  }
+
+  private static List<JsonNode> settings(String topic, String channel) throws Exception {
+    return List.of(
+        node.get("/topic/config?topic=" + topic),
+        node.get("/channel/config?topic=" + topic + "&channel=" + channel));
+  }
+
+  private static List<JsonNode> peek(String topic, String channel, String state) throws Exception {
+    List<JsonNode> all = new ArrayList<>();
+    node.get(
+            "/channel/peek?limit=100&topic=%s&channel=%s&state=%s".formatted(topic, channel, state))
+        .path("messages")
+        .forEach(all::add);
+    return all;
+  }
+
+  private static List<String> bodies(String topic, String channel, String state) throws Exception {
+    return peek(topic, channel, state).stream().map(it -> it.path("body").asText()).toList();
+  }
+
+  private static List<String> details(String topic, String channel) throws Exception {
+    return peek(topic, channel, "ready").stream()
+        .map(it -> "" + it.get("partition") + it.get("key") + it.get("headers") + it.get("body"))
+        .toList();
+  }
+
+  private static Instant dueTime(String topic, String channel, String body) throws Exception {
+    return peek(topic, channel, "deferred").stream()
+        .filter(it -> it.path("body").asText().equals(body))
+        .map(it -> Instant.parse(it.path("deferred_until").asText()))
+        .findAny()
+        .orElseThrow();
+  }
+}
