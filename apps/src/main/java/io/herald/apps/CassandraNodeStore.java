@@ -28,7 +28,6 @@ import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
 import java.io.IOException;
-import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -144,13 +143,6 @@ final class CassandraNodeStore implements NodeStore {
   private Optional<String> unhealthyBecause() {
     StoreHealth now = health.health();
     return now.isHealthy() ? leases.unhealthyBecause() : Optional.of(now.reason());
-  }
-
-  @Override
-  public InputStream backup(Set<String> topics) {
-    throw new IllegalStateException(
-        "Cassandra has its own backups: stop all Herald nodes and run nodetool"
-            + " snapshot on each Cassandra node");
   }
 
   /** Does nothing, because Cassandra handles its own recovery. */

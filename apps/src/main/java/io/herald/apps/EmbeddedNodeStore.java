@@ -10,13 +10,12 @@ import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.config.Settings;
-import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
 import io.herald.persistence.archive.ArchiveOwner;
 import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.archive.SegmentArchive;
-import io.herald.persistence.journal.Backup;
+import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DirectoryName;
 import io.herald.persistence.journal.DiskSpace;
@@ -28,11 +27,9 @@ import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.replicated.ReplicationService;
-import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /** The embedded store: files in the node's data directory. The node closes the directory. */
@@ -49,6 +46,7 @@ final class EmbeddedNodeStore implements NodeStore {
   private final Settings settings;
   private final DataDirectory directory;
   private EmbeddedStore store;
+  private BackupSource backups;
   private volatile String uniqueName;
 
   EmbeddedNodeStore(Settings settings, DataDirectory directory) {
@@ -67,7 +65,9 @@ final class EmbeddedNodeStore implements NodeStore {
     uniqueName = DirectoryName.of(directory.path());
     SealedSegments.compress(store);
     // The data directory lock makes this node the only writer, so no election is needed.
-    return forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());
+    BrokerStore opened = forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());
+    backups = BackupSource.of(store, opened.archive());
+    return opened;
   }
 
   /** Adapts the store for the broker; {@code replicas} is present if the store is replicated. */
@@ -143,18 +143,8 @@ final class EmbeddedNodeStore implements NodeStore {
   }
 
   @Override
-  public InputStream backup(Set<String> topics) {
-    checkExist(topics, store);
-    return new Backup(
-        List.of(new LocalBackupPart(store, LocalBackupPart.ofTopics(topics), () -> {})));
-  }
-
-  /** Rejects unknown topics, so that a typo does not silently leave a topic out of a backup. */
-  static void checkExist(Set<String> topics, EmbeddedStore store) {
-    List<String> ids = topics.stream().map("topic|"::concat).toList();
-    if (!ids.isEmpty() && !Set.copyOf(store.persistenceIds().join()).containsAll(ids)) {
-      throw BrokerException.noTopic();
-    }
+  public Optional<BackupSource> backups() {
+    return Optional.of(backups);
   }
 
   @Override

@@ -355,7 +355,7 @@ final class HeraldCommand implements Runnable {
     commands.add("backup", BackupCommand.class, () -> remoteCommand(new BackupCommand(out, err)));
     commands.add("import", ImportCommand.class, () -> remoteCommand(new ImportCommand(out, err)));
     commands.add(
-        "restore", RestoreCommand.class, () -> helpful(new RestoreCommand(System.in, err)));
+        "restore", RestoreCommand.class, () -> remoteCommand(new RestoreCommand(System.in, err)));
     commands.add(
         "pipe",
         PipeCommand.class,

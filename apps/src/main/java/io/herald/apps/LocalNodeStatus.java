@@ -10,16 +10,13 @@ import io.herald.http.NodeStatus.HealthResult;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
-import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -41,7 +38,7 @@ record LocalNodeStatus(
     Optional<SiteAgreement> site,
     Runnable end,
     Runnable endWhenEmpty,
-    Function<Set<String>, InputStream> backups,
+    Supplier<Points> points,
     ImportService.Store store,
     Supplier<Settings> inEffect)
     implements NodeStatus {
@@ -103,8 +100,8 @@ record LocalNodeStatus(
   }
 
   @Override
-  public InputStream backup(Set<String> topics) {
-    return backups.apply(topics);
+  public Points backups() {
+    return points.get();
   }
 
   @Override
@@ -118,7 +115,7 @@ record LocalNodeStatus(
   }
 
   private static HttpError noBackups() {
-    return new HttpError(409, "NO_BACKUP", "Cassandra has its own backups");
+    return NodeBackups.refusal("Cassandra has its own backups");
   }
 
   @Override

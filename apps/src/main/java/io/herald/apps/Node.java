@@ -652,7 +652,7 @@ final class Node {
         site,
         shutdown::request,
         backlog::await,
-        store::backup,
+        NodeBackups.of(store, broker, site),
         store,
         this::settingsInEffect);
   }

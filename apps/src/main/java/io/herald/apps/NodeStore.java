@@ -14,11 +14,11 @@ import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.replicated.ReplicationService;
 import io.herald.protocol.message.VisitedSites;
 import java.io.IOException;
-import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -98,8 +98,10 @@ interface NodeStore extends ImportService.Store, AutoCloseable {
     return Node.START_DEADLINE;
   }
 
-  /** See {@link io.herald.http.NodeStatus#backup}. */
-  InputStream backup(Set<String> topics);
+  /** The source of backups; empty with Cassandra. Available after {@link #open}. */
+  default Optional<BackupSource> backups() {
+    return Optional.empty();
+  }
 
   /** The nodes that must agree on the cluster-wide {@link DataSettings}; empty while unknown. */
   default Set<Endpoint> members() {

@@ -18,6 +18,7 @@ import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.SealedSegments;
+import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -30,7 +31,6 @@ import io.herald.persistence.replicated.ratis.RatisNode;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -72,6 +72,7 @@ final class ReplicatedNodeStore implements NodeStore {
   private final DataDirectory directory;
   private final ReplicationService replicas;
   private EmbeddedStore store;
+  private BackupSource backups;
   private boolean isClosed;
 
   /** Blocks until this node's host name resolves, because its DNS record may not exist yet. */
@@ -177,8 +178,11 @@ final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    return EmbeddedNodeStore.forBroker(
-        settings, system, store, replicas.leadership(), Optional.of(replicas));
+    BrokerStore opened =
+        EmbeddedNodeStore.forBroker(
+            settings, system, store, replicas.leadership(), Optional.of(replicas));
+    backups = replicas.startBackups(store, opened.archive());
+    return opened;
   }
 
   @Override
@@ -224,13 +228,8 @@ final class ReplicatedNodeStore implements NodeStore {
   }
 
   @Override
-  public InputStream backup(Set<String> topics) {
-    replicas.requireAdmitted();
-    // Start the backup before checking that the topics exist. Otherwise, a topic whose Raft
-    // group has no quorum could be reported as nonexistent.
-    InputStream backup = replicas.backup(topics);
-    EmbeddedNodeStore.checkExist(topics, store);
-    return backup;
+  public Optional<BackupSource> backups() {
+    return Optional.of(backups);
   }
 
   @Override

@@ -133,8 +133,8 @@ final class StandaloneServer {
         Optional.empty(),
         shutdown::request,
         shutdown::request,
-        topics -> {
-          throw new IllegalStateException("this node stores nothing");
+        () -> {
+          throw NodeBackups.refusal("this node stores nothing");
         },
         Optional::empty,
         () -> settings);

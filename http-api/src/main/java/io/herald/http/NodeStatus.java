@@ -66,13 +66,28 @@ public interface NodeStatus {
   CompletionStage<RecoveryReport> recover(List<String> lost, boolean isDryRun);
 
   /**
-   * A backup of all stored data, which starts on the first read. Blocks.
+   * The source of backups.
    *
-   * @param topics the topics to include; empty for all
-   * @throws IllegalStateException with a message for the operator if this store does not support
-   *     backups
+   * @throws io.herald.http.response.HttpError if this store does not support them
    */
-  InputStream backup(Set<String> topics);
+  Points backups();
+
+  /**
+   * Opens backup points, which are taken as they are read. The methods block, and throw an
+   * IllegalStateException with a message for the operator if the store is unavailable for now.
+   */
+  interface Points {
+    /** A whole point of some topics and their dead letters, or of all topics if none is given. */
+    InputStream open(Set<String> topics);
+
+    /**
+     * What a follower lacks of a point.
+     *
+     * @param previous the ID of the last point that it has received from this node
+     * @param positions the request's body
+     */
+    InputStream follow(OptionalLong previous, byte[] positions);
+  }
 
   /**
    * Records that a backup of all topics has been stored. Throws or fails with an HttpError.

@@ -56,13 +56,16 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -81,6 +84,9 @@ public final class NsqdRoutes implements HttpSite {
    * disk.
    */
   private static final int BACKUPS_MAX = 4;
+
+  /** A follower's positions may be this fraction of the client memory, and double when parsed. */
+  private static final int POSITIONS_EXPANSION = 4;
 
   /**
    * Heap for a request to one partition or to one channel in it, for the reply, and for the retries
@@ -205,6 +211,7 @@ public final class NsqdRoutes implements HttpSite {
     routes
         .addOwn("GET", "/audit", READ_NODE, NsqdRoutes::audit)
         .addOwn("GET", "/backup", ADMIN_NODE, exchange -> backup(exchange, status))
+        .addOwnReading("POST", "/backup", Access.BACKUP, exchange -> follow(exchange, status))
         .addOwn("POST", "/backup/stored", Access.BACKUP, exchange -> backupStored(exchange, status))
         .addOwn("DELETE", "/backup/stored", ADMIN_NODE, any -> status.forgetBackups())
         .add("GET", "/config/:", MONITOR_NODE, config::config)
@@ -259,13 +266,38 @@ public final class NsqdRoutes implements HttpSite {
 
   private CompletionStage<HttpResponse> backup(Exchange exchange, NodeStatus status) {
     Set<String> topics = Set.copyOf(exchange.query().all("topic"));
+    return sendPoint(exchange, () -> status.backups().open(topics));
+  }
+
+  private CompletionStage<HttpResponse> follow(Exchange exchange, NodeStatus status) {
+    NodeStatus.Points points = status.backups();
+    Optional<String> after = exchange.query().find("after");
+    if (after.filter(id -> !id.matches("[0-9a-f]{16}")).isPresent()) {
+      throw HttpError.invalid("after: must be 16 hexadecimal digits");
+    }
+    OptionalLong previous = after.stream().mapToLong(HexFormat::fromHexDigitsToLong).findAny();
+    long bytesMax = runtime.memory().bytesMax() / POSITIONS_EXPANSION;
+    var tooLong = new HttpError(413, "BODY_TOO_BIG", "the backup has too many logs for this heap");
+    return exchange
+        .body(bytesMax, tooLong)
+        .thenCompose(
+            body ->
+                exchange.withMemory(
+                    (long) body.length * POSITIONS_EXPANSION / 2,
+                    () -> sendPoint(exchange, () -> points.follow(previous, body))));
+  }
+
+  private CompletionStage<HttpResponse> sendPoint(Exchange exchange, Supplier<InputStream> point) {
     return CompletableFuture.supplyAsync(
         () -> {
+          Runnable ended = beginBackup(exchange);
           try {
-            return exchange.whileAuthorized(
-                Responses.stream(status.backup(topics), beginBackup(exchange)));
-          } catch (IllegalStateException other) {
-            throw new HttpError(409, "NO_BACKUP", other.getMessage());
+            return exchange.whileAuthorized(Responses.stream(point.get(), ended));
+          } catch (RuntimeException failure) {
+            ended.run();
+            throw failure instanceof IllegalStateException
+                ? new HttpError(503, "NO_BACKUP", failure.getMessage())
+                : failure;
           }
         },
         exchange.account());

@@ -12,11 +12,8 @@ import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Output.Reopening;
 import io.herald.tools.pipe.Pipe;
 import io.herald.tools.pipe.Step;
-import io.prometheus.metrics.core.metrics.CounterWithCallback;
 import io.prometheus.metrics.core.metrics.GaugeWithCallback;
-import io.prometheus.metrics.exporter.httpserver.HTTPServer;
 import io.prometheus.metrics.model.registry.Collector;
-import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -25,7 +22,6 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
@@ -251,28 +247,17 @@ final class PipeRun implements AutoCloseable {
 
   /** Serves the counters of pipes and of their metrics outputs to Prometheus. */
   private static final class Metrics {
-    private static final PrometheusRegistry REGISTRY = PrometheusRegistry.defaultRegistry;
     private static final double NANOS = 1e9;
 
     private final Supplier<Pipe.Stats> stats;
-    private final List<Collector> registered = new ArrayList<>();
-    private final HTTPServer server;
+    private final MetricsServer server;
 
-    /** Serves {@code /metrics} at {@code address}, on all interfaces if it has no host. */
     Metrics(HostPort address, Supplier<Pipe.Stats> stats, Certificates certificates)
         throws IOException {
       this.stats = stats;
-      HTTPServer.Builder builder = HTTPServer.builder().registry(REGISTRY).port(address.port());
-      if (!address.host().isEmpty()) {
-        builder.hostname(address.host());
-      }
-      try {
-        server = builder.buildAndStart();
-      } catch (IOException e) {
-        throw new IOException("--metrics-address=" + address + ": " + e.getMessage(), e);
-      }
+      this.server = new MetricsServer(address);
       addCounters();
-      registered.add(expiries(certificates));
+      server.add(expiries(certificates));
     }
 
     private void addCounters() {
@@ -307,21 +292,11 @@ final class PipeRun implements AutoCloseable {
     }
 
     private void count(String name, String help, ToLongFunction<Pipe.Stats> value) {
-      registered.add(
-          CounterWithCallback.builder()
-              .name("herald_pipe_" + name)
-              .help(help)
-              .callback(counter -> counter.call((double) value.applyAsLong(stats.get())))
-              .register(REGISTRY));
+      server.counter("herald_pipe_" + name, help, () -> (double) value.applyAsLong(stats.get()));
     }
 
     private void show(String name, String help, ToLongFunction<Pipe.Stats> nanos) {
-      registered.add(
-          GaugeWithCallback.builder()
-              .name("herald_pipe_" + name)
-              .help(help)
-              .callback(gauge -> gauge.call(nanos.applyAsLong(stats.get()) / NANOS))
-              .register(REGISTRY));
+      server.gauge("herald_pipe_" + name, help, () -> nanos.applyAsLong(stats.get()) / NANOS);
     }
 
     private static Collector expiries(Certificates certificates) {
@@ -334,12 +309,11 @@ final class PipeRun implements AutoCloseable {
                   certificates.expiries.forEach(
                       each ->
                           gauge.call((double) each.at().getEpochSecond(), each.file().toString())))
-          .register(REGISTRY);
+          .build();
     }
 
     void close() {
       server.close();
-      registered.forEach(REGISTRY::unregister);
     }
   }
 }

@@ -1,10 +1,10 @@
 package io.herald.apps.admin;
 
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.archive.ObjectKeys;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.MissingSegments;
 import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.ObjectKeys;
 import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;

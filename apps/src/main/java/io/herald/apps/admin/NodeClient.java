@@ -169,7 +169,7 @@ final class NodeClient {
         }
         // Switch nodes only if nothing was stored, because deduplication may be per node.
         if (inDoubt == null) {
-          current = (current + 1) % nodes.size();
+          useNextNode();
         }
         LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
       }
@@ -210,6 +210,20 @@ final class NodeClient {
     } catch (IOException failure) {
       throw new NodeException(problem(failure), failure);
     }
+  }
+
+  /** Like {@link #open(RequestTarget)}, for a POST that changes nothing. */
+  InputStream open(RequestTarget target, byte[] body) throws NodeException {
+    try {
+      return request(target, "POST", body, STREAM_TIMEOUT).getInputStream();
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  /** Makes the next request start with the next node, if there are several. */
+  void useNextNode() {
+    current = (current + 1) % nodes.size();
   }
 
   private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
@@ -264,7 +278,7 @@ final class NodeClient {
         if (tried == nodes.size()) {
           throw unreachable;
         }
-        current = (current + 1) % nodes.size();
+        useNextNode();
       }
     }
   }

@@ -71,6 +71,11 @@ public final class NodeException extends Exception {
     return code.matches("(TOPIC|CHANNEL)_NOT_FOUND");
   }
 
+  /** Whether the node needs all of a backup's positions. */
+  boolean isUnknownPoint() {
+    return code.equals("POINT_NOT_FOUND");
+  }
+
   /** Whether the requested item was not found, but may be on a node that did not respond. */
   boolean isOnSilentNode() {
     return code.equals("NODE_UNAVAILABLE");

@@ -1,9 +1,15 @@
 package io.herald.apps.admin;
 
-import io.herald.persistence.MissingSegments;
+import io.herald.common.text.TimeText;
+import io.herald.persistence.backup.BackupStream;
+import io.herald.persistence.backup.Destination;
+import io.herald.persistence.backup.Point;
+import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.PointKey;
+import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.Restore;
-import io.herald.persistence.journal.StoreCheck;
+import io.herald.tools.MetricsServer;
+import io.herald.tools.StopSignals;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,8 +17,14 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.util.LinkedHashSet;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -21,17 +33,18 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "restore",
     description = {
-      "Create a data directory from a herald backup file. You can then start a node on it.",
-      "A backup does not contain evicted segments. With --archive, they are checked afterwards, and the exit status is 1 if any are missing or corrupt.",
-      "To restore a cluster, start one node with --store=replicated and this directory, and the"
-          + " others with empty ones."
+      "Create a data directory from a backup, or put one topic back into a running cluster.",
+      "To restore a cluster, restore the same point on every node, and then start them.",
+      "The exit status is 1 if the backup lacks damaged records; the rest is restored."
     })
 public final class RestoreCommand implements Callable<Integer> {
   private final InputStream in;
   private final PrintStream err;
 
-  @Parameters(paramLabel = "FILE", description = "The backup; - is standard input.")
-  private String file;
+  @Parameters(
+      paramLabel = "BACKUP",
+      description = "A directory, s3://BUCKET/PREFIX or a file; - is standard input.")
+  private String location;
 
   @Option(names = "--data-path", paramLabel = "DIR", description = "A new or empty directory.")
   private Path dataPath;
@@ -44,9 +57,36 @@ public final class RestoreCommand implements Callable<Integer> {
               + " at --server, with its settings, unfinished messages and dead letters.")
   private String topic;
 
-  @Mixin private ArchiveOptions archive;
+  @Option(
+      names = "--at",
+      paramLabel = "TIME",
+      description = "Use the newest point that ended by this time: " + TimeText.FORMS + ".")
+  private String at;
+
+  @Option(
+      names = "--follow",
+      description =
+          "Keep the directory at the newest point, as a standby. A node can start on it once this"
+              + " command has been stopped or the backup has been promoted.")
+  private boolean follows;
+
+  @Option(
+      names = "--promote",
+      description =
+          "Bring a standby directory to the last point, and mark the original site as superseded."
+              + " Its herald backup --follow then freezes it.")
+  private boolean promotes;
+
+  @Mixin private FollowOptions follow;
+
+  @Mixin private DestinationOptions destinations;
 
   @Mixin private HttpOptions node;
+
+  /** Restores some topics, or all if there are none, from one and the same point. */
+  private interface Source {
+    PointCheck.Result restore(Set<String> topics, Path directory) throws IOException;
+  }
 
   public RestoreCommand(InputStream in, PrintStream err) {
     this.in = in;
@@ -54,42 +94,130 @@ public final class RestoreCommand implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws NodeException {
-    node.require((topic == null) != (dataPath == null), "specify either --data-path or --topic");
-    if (topic != null) {
-      node.require(!file.equals("-"), "--topic cannot read the backup from standard input");
-      TopicRestore.run(node, topic, this::extract, err);
-      return 0;
-    }
-    node.requireNoSecurityFlags("--data-path");
-    try (InputStream backup = file.equals("-") ? in : Files.newInputStream(Path.of(file))) {
-      Restore.run(
-          new BufferedInputStream(backup),
-          dataPath,
-          BackupCommand.progress("restored", err, System::nanoTime));
+  public Integer call() throws NodeException, InterruptedException {
+    checkOptions();
+    Optional<Instant> time = time();
+    try {
+      if (!follows && !promotes && !DestinationOptions.isDestination(location)) {
+        checkFile(time);
+        return restore(this::fromFile);
+      }
+      try (Destination destination = destinations.open(location)) {
+        if (follows || promotes) {
+          return end(asStandby(new Standby(destination, dataPath, err)));
+        }
+        PointKey point = destination.select(time);
+        return restore((topics, directory) -> fromPoint(destination, point, topics, directory));
+      }
     } catch (IOException failure) {
-      throw new NodeException("nothing was restored: " + FileErrors.describe(failure), failure);
+      throw new NodeException("the restore failed: " + FileErrors.describe(failure), failure);
     } catch (IllegalStateException | UncheckedIOException failure) { // the directory is unusable
       throw new NodeException(failure.getMessage(), failure);
     }
-    err.println(dataPath + " is complete");
-    return archive.check(manifests(), err) ? 0 : 1;
   }
 
-  private void extract(Set<String> topics, Path directory) throws IOException {
-    try (InputStream backup = new BufferedInputStream(Files.newInputStream(Path.of(file)))) {
-      Restore.run(backup, directory, BackupCommand.progress("read", err, System::nanoTime));
+  private void checkOptions() {
+    node.require((topic == null) != (dataPath == null), "specify either --data-path or --topic");
+    boolean isStandby = follows || promotes;
+    node.require(!(follows && promotes), "--follow cannot be combined with --promote");
+    node.require(
+        !isStandby || (topic == null && at == null),
+        "--follow and --promote cannot be combined with --topic or --at");
+    node.require(follows || !follow.isUsed(), "--metrics-address needs --follow");
+    node.require(
+        !isStandardInput() || (!isStandby && topic == null && at == null),
+        "standard input can only be restored with --data-path alone");
+    if (dataPath != null) {
+      node.requireNoSecurityFlags("--data-path");
     }
   }
 
-  private MissingSegments manifests() throws NodeException {
-    var manifests = new MissingSegments();
+  private boolean isStandardInput() {
+    return location.equals(DestinationOptions.STANDARD_STREAM);
+  }
+
+  private Optional<Instant> time() {
     try {
-      StoreCheck.read(dataPath, manifests);
-    } catch (IOException failure) {
-      throw new NodeException(
-          "cannot read the restored manifests: " + FileErrors.describe(failure), failure);
+      ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault());
+      return Optional.ofNullable(at).map(text -> TimeText.parse(text, now));
+    } catch (IllegalArgumentException wrong) {
+      node.require(false, "--at=" + at + ": must be " + TimeText.FORMS);
+      throw wrong;
     }
-    return manifests;
+  }
+
+  private void checkFile(Optional<Instant> time) throws IOException {
+    if (time.isPresent()) {
+      long ended = BackupStream.describe(Path.of(location)).endedMillis();
+      if (Instant.ofEpochMilli(ended).isAfter(time.get())) {
+        throw new IOException(
+            "no point ended by %s; this one ended at %s"
+                .formatted(time.get(), BackupText.time(ended)));
+      }
+    }
+  }
+
+  private PointCheck.Result fromFile(Set<String> topics, Path directory) throws IOException {
+    try (InputStream backup = isStandardInput() ? in : Files.newInputStream(Path.of(location))) {
+      return Restore.run(
+          new BufferedInputStream(backup), directory, topics, BackupText.progress("restored", err));
+    }
+  }
+
+  private PointCheck.Result fromPoint(
+      Destination destination, PointKey point, Set<String> topics, Path directory)
+      throws IOException {
+    try (Restore restore = Restore.open(destination, directory, topics, false)) {
+      restore.moveTo(point, BackupText.progress("restored", err));
+      return restore.complete();
+    }
+  }
+
+  private int restore(Source source) throws IOException, NodeException {
+    if (topic == null) {
+      return end(source.restore(Set.of(), dataPath));
+    }
+    Set<String> said = new LinkedHashSet<>();
+    Set<String> damage = new LinkedHashSet<>();
+    TopicRestore.run(
+        node,
+        topic,
+        (topics, directory) -> {
+          PointCheck.Result result = source.restore(topics, directory);
+          String using = "reading " + BackupText.describe(result.point());
+          Stream.of(using).filter(said::add).forEach(err::println);
+          damage.addAll(result.damage());
+        },
+        err);
+    damage.forEach(err::println);
+    return damage.isEmpty() ? 0 : 1;
+  }
+
+  private PointCheck.Result asStandby(Standby standby) throws IOException, InterruptedException {
+    if (promotes) {
+      return standby.promote();
+    }
+    StopSignals signals = StopSignals.install();
+    Optional<MetricsServer> metrics = follow.serveMetrics();
+    try {
+      metrics.ifPresent(standby::addMetrics);
+      signals.started();
+      return standby.follow(signals);
+    } finally {
+      metrics.ifPresent(MetricsServer::close);
+    }
+  }
+
+  private int end(PointCheck.Result result) {
+    Point point = result.point();
+    result.damage().forEach(err::println);
+    err.println("restored " + BackupText.describe(point));
+    if (promotes && !point.isFinal()) {
+      err.println(
+          "that point is not final: the standby lacks what the original site has acknowledged since");
+    }
+    boolean isIntact = result.damage().isEmpty();
+    err.println(dataPath + (isIntact ? " is complete" : " lacks the damaged records above"));
+    return isIntact ? 0 : 1;
   }
 }

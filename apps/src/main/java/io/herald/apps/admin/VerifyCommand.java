@@ -38,12 +38,13 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "verify",
     description = {
-      "Check message counts, replicas or a data directory.",
+      "Check message counts, replicas, a data directory or a backup.",
       "Each channel must account for all of its messages: published ="
           + " finished + dropped + ready + in flight + deferred + dead-lettered + expired.",
       "Archived segments must exist, and are read for a few seconds per topic; the next run continues from there.",
       "With --replicas, compare the data on all replicas of a replicated store.",
-      "With --data-path, check every checksum in the data directory of a stopped node, and with --archive also in its objects."
+      "With --data-path, check every checksum in the data directory of a stopped node, and with --archive also in its objects.",
+      "With --backup, check every checksum in a backup, and that its newest point has every segment."
     },
     exitCodeListHeading = "%nExit status:%n",
     exitCodeList = {
@@ -80,6 +81,14 @@ public final class VerifyCommand implements Callable<Integer> {
   @Mixin private ArchiveOptions archive;
 
   @Option(
+      names = "--backup",
+      paramLabel = "BACKUP",
+      description = "A backup file, directory or s3://BUCKET/PREFIX; it is not changed.")
+  private String backup;
+
+  @Mixin private DestinationOptions destinations;
+
+  @Option(
       names = "--replicas",
       description =
           "Compare all events across replicas and wait for the result. Uses at most"
@@ -96,8 +105,19 @@ public final class VerifyCommand implements Callable<Integer> {
     if (dataPath != null) {
       node.requireNoSecurityFlags("--data-path");
     }
+    if (backup != null) {
+      rejectTopic("--backup");
+      node.require(
+          dataPath == null && !replicas,
+          "--backup cannot be combined with --data-path or --replicas");
+      node.requireNoSecurityFlags("--backup");
+    }
     try {
-      if (replicas) {
+      if (backup != null) {
+        return new BackupCheck(out, err, node.isJson()).run(backup, destinations)
+            ? CLEAN
+            : DIFFERENT;
+      } else if (replicas) {
         return verifyReplicas();
       }
       return dataPath == null ? verifyCounts() : verifyStore();

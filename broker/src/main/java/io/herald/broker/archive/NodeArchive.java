@@ -17,6 +17,7 @@ import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ObjectKeys;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.archive.SegmentArchive.Access;
 import io.herald.persistence.archive.SegmentArchive.Damage;

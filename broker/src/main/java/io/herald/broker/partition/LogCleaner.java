@@ -7,6 +7,7 @@ import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
@@ -17,6 +18,7 @@ import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -50,6 +52,7 @@ final class LogCleaner {
   private final Set<Long> unlisting = new HashSet<>(); // being removed from the manifest
   private final Set<Long> purging = new HashSet<>(); // segments being deleted
   private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // purges not yet started
+  private final Queue<Runnable> heldRemovals = new ArrayDeque<>(); // waiting for a backup
   private int deletions; // calls of delete whose purges have not been queued yet
   private long droppingTo;
   private long blockedBelow; // messages below this offset are being compacted
@@ -119,8 +122,8 @@ final class LogCleaner {
   void drop(long upTo, LongConsumer dropped) {
     if (upTo > droppingTo) {
       droppingTo = upTo;
-      manifest.persist(
-          List.of(new ManifestEvent.MessagesDropped(upTo)),
+      persistRemoval(
+          new ManifestEvent.MessagesDropped(upTo),
           () -> dropped.accept(upTo),
           () -> droppingTo = 0); // retention will request the drop again after recovery
     }
@@ -177,8 +180,8 @@ final class LogCleaner {
   private void unlist(List<Segment> listed, CompletableFuture<List<Segment>> purgeable) {
     long from = listed.get(0).baseOffset();
     long to = listed.get(listed.size() - 1).endOffset();
-    manifest.persist(
-        List.of(ManifestEvent.SegmentsCarriedOver.removal(from, to)),
+    persistRemoval(
+        ManifestEvent.SegmentsCarriedOver.removal(from, to),
         () -> {
           listed.forEach(each -> unlisting.remove(each.number()));
           purgeable.complete(obsolete());
@@ -189,6 +192,28 @@ final class LogCleaner {
           }
           unlist(listed, purgeable);
         });
+  }
+
+  /**
+   * Stores an event that removes messages, after any backup that is capturing the store has done
+   * so. That backup has the cursors from a moment ago, which may still need these messages.
+   */
+  private void persistRemoval(ManifestEvent event, Runnable onPersisted, Runnable onFailed) {
+    heldRemovals.add(() -> manifest.persist(List.of(event), onPersisted, onFailed));
+    if (heldRemovals.size() == 1) {
+      Optional<CompletableFuture<?>> hold = shared.eventWriter().map(EventWriter::afterBackupHolds);
+      if (hold.isEmpty() || hold.get().isDone()) {
+        persistHeldRemovals();
+      } else {
+        log.when(hold.get(), (ended, never) -> persistHeldRemovals());
+      }
+    }
+  }
+
+  private void persistHeldRemovals() {
+    while (!heldRemovals.isEmpty()) {
+      heldRemovals.remove().run();
+    }
   }
 
   private void purgeAll(List<Segment> segments, long bytes, LongConsumer deleted) {
@@ -205,8 +230,8 @@ final class LogCleaner {
 
   /** Replaces a segment with a smaller one, and then deletes the original. */
   void replace(ManifestEvent.SegmentsCarriedOver event, Runnable onPersisted, Runnable onFailed) {
-    manifest.persist(
-        List.of(event),
+    persistRemoval(
+        event,
         () -> {
           delete(List.of(), bytes -> {});
           onPersisted.run();

@@ -2,8 +2,8 @@ package io.herald.broker.partition;
 
 import io.herald.broker.archive.ArchiveAudit;
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.archive.ObjectKeys;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.persistence.archive.ObjectKeys;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent.SegmentArchived;
 import io.herald.persistence.partition.Segment;

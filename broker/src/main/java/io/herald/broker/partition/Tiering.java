@@ -1,10 +1,10 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.archive.NodeArchive;
-import io.herald.broker.archive.ObjectKeys;
 import io.herald.broker.partition.ObjectChecker.Verdict;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.archive.ArchiveException.Kind;
+import io.herald.persistence.archive.ObjectKeys;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.Segment;

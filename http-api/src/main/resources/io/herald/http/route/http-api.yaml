@@ -793,9 +793,20 @@ nsqd:
     tag: Node
     role: admin
     summary: Download a backup
-    query: {'topic?': 'string[] The topics; defaults to all.'}
-    returns: {application/octet-stream: binary The archive.}
-    errors: {409: NO_BACKUP}
+    description: The stream is one [point](storage-format.md#backups). If the node fails to complete it, the stream ends with the reason, so check a download with `herald verify --backup`.
+    query: {'topic?': 'string[] The topics, to which their dead-letter topics are added; defaults to all.'}
+    returns: {application/octet-stream: binary The point.}
+    errors: {409: NO_BACKUP, 503: NO_BACKUP NOT_AVAILABLE}
+  POST /backup:
+    id: continueBackup
+    tag: Node
+    role: admin
+    summary: Download what a continuous backup lacks
+    description: '`herald backup` sends this request for each point in a directory or a bucket. It is not audited.'
+    query: {'after?': 'string The ID of the previous point, in 16 hexadecimal digits. The body then has only the positions that differ from that point.'}
+    body: {application/octet-stream: 'binary The position of each log that the backup has.'}
+    returns: {application/octet-stream: binary The changes that make up the point.}
+    errors: {404: POINT_NOT_FOUND, 409: NO_BACKUP, 413: BODY_TOO_BIG, 503: NO_BACKUP NOT_AVAILABLE}
   POST /backup/stored:
     id: recordBackup
     tag: Node

@@ -65,6 +65,22 @@ final class DirectoryStore implements ObjectStore {
     return store;
   }
 
+  /** See {@link OfflineArchive#initialize}. */
+  static void initialize(Path root) throws IOException {
+    if (!FileStatus.exists(root)) {
+      var owner = PosixFilePermissions.fromString("rwx------");
+      Files.createDirectory(root, PosixFilePermissions.asFileAttribute(owner));
+      PrivateDirectory.sync(root.getParent());
+    }
+    if (!FileStatus.exists(root.resolve(MARKER))) {
+      if (!FileStatus.list(root).stream().allMatch(file -> file.endsWith("lost+found"))) {
+        throw new IOException(root + " is not empty, and has no " + MARKER + " file");
+      }
+      Files.write(root.resolve(MARKER), new byte[0]);
+      PrivateDirectory.sync(root);
+    }
+  }
+
   @Override
   public void put(String key, Content content, Digest digest) throws IOException {
     if (!isInitialized()) {

@@ -19,6 +19,8 @@ import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.LogBundle;
 import io.herald.persistence.journal.LogBundleReader;
+import io.herald.persistence.journal.LogSource;
+import io.herald.persistence.journal.RecordBlocks;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -356,6 +358,37 @@ public final class ObjectArchive implements SegmentArchive {
       }
       throw e;
     }
+  }
+
+  @Override
+  public LogSource records(String key, long bytes, String persistenceId, long from, long to) {
+    checkKey(key);
+    var ranges = new RangeReader(shared, key, bytes);
+    var records = new LogBundleReader(system, ranges, persistenceId, from, to);
+    return new LogSource() {
+      @Override
+      public boolean read(RecordBlocks.Writer target) throws IOException {
+        IoCallable<Boolean> copy =
+            () -> {
+              try {
+                return records.copyTo(target);
+              } catch (LogBundleReader.CorruptException e) {
+                throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
+              }
+            };
+        return Workers.await(run(checks, Operation.READ, key, copy).toCompletableFuture());
+      }
+
+      @Override
+      public String damage() {
+        return "";
+      }
+
+      @Override
+      public void close() {
+        ranges.close();
+      }
+    };
   }
 
   @Override

@@ -15,7 +15,7 @@ import java.util.Optional;
  * Stores immutable objects by key. All methods block, so they run on {@link Workers}. Any exception
  * other than an {@link ArchiveException} means that the store is unavailable. Thread-safe.
  */
-interface ObjectStore {
+public interface ObjectStore {
   /** Stores an object atomically and durably, and verifies it against the digest. */
   void put(String key, Content content, Digest digest) throws IOException;
 
@@ -73,7 +73,7 @@ interface ObjectStore {
 
   /** The size and checksum of an object. The MD5 is in Base64, as in the Content-MD5 header. */
   record Digest(long bytes, String md5) {
-    static Digest of(Content content) throws IOException {
+    public static Digest of(Content content) throws IOException {
       MessageDigest md5 = newMd5();
       long bytes = 0;
       var buffer = new byte[64 << 10];

@@ -6,6 +6,7 @@ import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 
 /** Reads an archive without a running node. It never writes to the archive. */
@@ -16,14 +17,31 @@ public final class OfflineArchive implements AutoCloseable {
 
   /** Creates a reader without contacting the archive. The settings must specify an archive. */
   public OfflineArchive(ArchiveSettings settings) {
-    Duration timeout = ConfigFactory.load().getDuration(ObjectArchive.TIMEOUT);
-    ObjectStore store =
-        settings.directory().isPresent()
-            ? DirectoryStore.existing(settings.directory().orElseThrow())
-            : ObjectArchive.s3(settings, timeout);
+    Duration timeout = timeout();
+    ObjectStore store = open(settings);
     this.location = settings.location();
     this.reads = new Workers("herald-archive-check", 1, timeout);
     this.shared = RangeReader.Shared.of(store, timeout, HeapBudget.READS);
+  }
+
+  /** How long a request to an object store may make no progress. */
+  public static Duration timeout() {
+    return ConfigFactory.load().getDuration(ObjectArchive.TIMEOUT);
+  }
+
+  /** Opens a bucket, or a directory that is in use already, without contacting it. */
+  public static ObjectStore open(ArchiveSettings settings) {
+    return settings.directory().isPresent()
+        ? DirectoryStore.existing(settings.directory().orElseThrow())
+        : ObjectArchive.s3(settings, timeout());
+  }
+
+  /**
+   * Prepares a directory for {@link #open}, unless it is in use already. It must be empty, and is
+   * created if its parent exists.
+   */
+  public static void initialize(Path directory) throws IOException {
+    DirectoryStore.initialize(directory);
   }
 
   /** Like {@link SegmentArchive#verify}, but blocks. */

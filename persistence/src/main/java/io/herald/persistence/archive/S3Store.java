@@ -277,7 +277,7 @@ final class S3Store implements ObjectStore {
     if (message.startsWith("Unable to load credentials")) {
       message = "no credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a role";
     } else if (message.startsWith("Unable to load region")) {
-      message = "no region found; set AWS_REGION, or --archive-endpoint for another vendor";
+      message = "no region found; set AWS_REGION, or the endpoint for another vendor";
     }
     return new IOException(message, error);
   }

@@ -4,6 +4,7 @@ import akka.Done;
 import akka.NotUsed;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
+import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.Segment;
 import java.util.Optional;
@@ -124,6 +125,12 @@ public interface SegmentArchive {
    */
   Source<EventEnvelope, NotUsed> read(
       String key, long bytes, String persistenceId, long fromSequenceNr, long toSequenceNr);
+
+  /**
+   * Opens the events of an archived segment in an inclusive range for a backup. Unlike the other
+   * operations, reading them blocks.
+   */
+  LogSource records(String key, long bytes, String persistenceId, long from, long to);
 
   /** Deletes an object. Succeeds if there is none. */
   CompletionStage<Done> delete(String key);

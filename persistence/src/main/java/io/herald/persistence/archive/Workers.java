@@ -25,7 +25,7 @@ import java.util.function.LongUnaryOperator;
  * <p>A thread is never interrupted, because that would close the file that it is reading, which the
  * store may share.
  */
-final class Workers {
+public final class Workers {
   private static final ThreadLocal<Call<?>> CURRENT = new ThreadLocal<>();
 
   /** Aborts calls that have timed out. That can block, so it must not run on the timer thread. */
@@ -42,7 +42,7 @@ final class Workers {
   private volatile long progressNanos = NodeClock.monotonicNanos();
   private volatile boolean isClosed;
 
-  Workers(String name, int threads, Duration timeout) {
+  public Workers(String name, int threads, Duration timeout) {
     this(name, threads, timeout, bytes -> 0);
   }
 
@@ -54,7 +54,7 @@ final class Workers {
   }
 
   /** Queues a call. If the returned future is canceled first, the call does not start. */
-  <T> CompletableFuture<T> submit(IoCallable<T> work) {
+  public <T> CompletableFuture<T> submit(IoCallable<T> work) {
     var call = new Call<>(work);
     call.watch();
     Future<?> queued = pool.submit(call);
@@ -70,7 +70,7 @@ final class Workers {
   }
 
   /** Waits for a nested request. Its completion restarts the timeout of this thread's call. */
-  static <T> T await(CompletableFuture<T> call) throws IOException {
+  public static <T> T await(CompletableFuture<T> call) throws IOException {
     try {
       T value = NodeRuntime.current().await(call);
       progress();
@@ -83,7 +83,7 @@ final class Workers {
   }
 
   /** Makes queued calls fail, and running calls when they next report progress. */
-  void close() {
+  public void close() {
     isClosed = true;
   }
 

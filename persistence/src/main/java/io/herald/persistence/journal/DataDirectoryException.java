@@ -10,20 +10,31 @@ import java.util.List;
 public final class DataDirectoryException extends IllegalStateException {
   private static final long serialVersionUID = 1L;
 
+  private boolean isLocked;
+
   private DataDirectoryException(String message) {
     super(message);
   }
 
   static DataDirectoryException locked(Path directory, String owner) {
-    return new DataDirectoryException(
-        "data directory " + directory + " is used by another process (pid " + owner + ")");
+    var failure =
+        new DataDirectoryException(
+            "data directory " + directory + " is used by another process (pid " + owner + ")");
+    failure.isLocked = true;
+    return failure;
+  }
+
+  /** Whether another process is using the directory. */
+  public boolean isLocked() {
+    return isLocked;
   }
 
   static DataDirectoryException partlyRestored(Path directory) {
     return new DataDirectoryException(
         "data directory "
             + directory
-            + " is incomplete: herald restore was interrupted. Run it again");
+            + " is incomplete: herald restore was interrupted. Run it again, with --promote if"
+            + " this is a standby that takes over");
   }
 
   static DataDirectoryException compressed(Path directory, String reason) {

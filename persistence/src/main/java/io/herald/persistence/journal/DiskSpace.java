@@ -125,6 +125,7 @@ public interface DiskSpace {
 
     @Override
     public void abortBackups() {
+      store.backups().endHolds();
       var unused =
           store.async(
               () -> {

@@ -103,6 +103,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             monitor,
             new BackgroundSync(monitor, settings, commitLog::writeBack),
             new Compressor(this, storage),
+            new RunningBackups(),
             isReplicated);
     boolean isPower = durability == Durability.POWER;
     this.stages =
@@ -213,6 +214,10 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return context.compressor();
   }
 
+  public RunningBackups backups() {
+    return context.backups();
+  }
+
   /** Makes everything that has been written durable. */
   public void syncAll() {
     context.sync().syncAll();
@@ -290,11 +295,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     return LogDirectories.persistenceIds(data.snapshots());
   }
 
-  /** The segments that should have log files, according to their {@link LogMarker}s. */
-  public List<String> markedSegments() throws IOException {
-    return idsWithSnapshots().stream().filter(LogMarker::isUsedBy).toList();
-  }
-
   /**
    * Maps the persistence ID of each damaged local log to the highest sequence number known to exist
    * on other nodes. Such a log cannot be read until {@link #replaceLog} has replaced it.
@@ -366,6 +366,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
           boolean hasNewFiles = events.hasNewFiles();
           if (hasNewFiles && events.hasKeptItsSize()) {
             retire(persistenceId, slot);
+            backups().changed(persistenceId);
           }
           return hasNewFiles;
         });
@@ -413,6 +414,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
             context.before().expect(persistenceId, expected);
           }
           damaged.remove(persistenceId);
+          backups().changed(persistenceId);
           return recover(persistenceId);
         };
     return slots
@@ -685,6 +687,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
               context.handles().forgetAll(data.journal().resolve(name));
             }
           }
+          backups().changed(persistenceId);
           var unused = context.before().take(persistenceId); // forget the expected sequence number
           if (replication.isEmpty()) { // otherwise the Raft log takes the place of the commit log
             commitLog.onDeleted(persistenceId);

@@ -577,27 +577,6 @@ final class EventLog {
     return true;
   }
 
-  /**
-   * Returns a task that fsyncs a file before a backup copies its first {@code bytes}. The copy does
-   * not verify checksums, so only an fsync reveals data that the operating system failed to write.
-   */
-  FileTask beforeCopy(LogFile file, long bytes) {
-    if (isSynced(file, bytes)) {
-      return () -> {};
-    }
-    return () -> {
-      synchronized (deletion) {
-        if (!purged && !isSynced(file, bytes)) {
-          notingDamage(() -> unlessDeleted(file, () -> force(file)));
-        }
-      }
-      checkIsComplete();
-      if (file.mustBeRewritten() && !isSynced(file, bytes)) {
-        throw new IOException("an fsync of " + file.path() + " has failed");
-      }
-    };
-  }
-
   private synchronized boolean isSynced(LogFile file, long bytes) {
     boolean isUnwritten = file.end() == LogFile.HEADER_BYTES; // no writes since recovery
     return isUnwritten || file.isCompressed() || file.durableTo() >= Math.min(bytes, file.end());
@@ -692,6 +671,7 @@ final class EventLog {
     context
         .compressor()
         .written(persistenceId, mark.end() - (isNewFile ? 0 : old.end()), isNewFile);
+    context.backups().changed(persistenceId);
     addMarker(mark.file());
   }
 
@@ -757,11 +737,6 @@ final class EventLog {
   /** Whether the newest file of the log is missing. */
   boolean lacksItsEnd() {
     return missingFiles.stream().anyMatch(first -> first > view.highestSequenceNr());
-  }
-
-  /** The first sequence numbers of the missing files. */
-  List<Long> missingFiles() {
-    return missingFiles;
   }
 
   void missingFiles(List<Long> firstSequenceNrs) {
@@ -953,5 +928,6 @@ final class EventLog {
       StoreMonitor monitor,
       BackgroundSync sync,
       Compressor compressor,
+      RunningBackups backups,
       boolean isReplicated) {}
 }

@@ -59,6 +59,11 @@ public interface EventWriter {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
+  /** Completes when no running backup needs retention to wait any longer; within seconds. */
+  default CompletableFuture<?> afterBackupHolds() {
+    return CompletableFuture.completedFuture(Done.getInstance());
+  }
+
   /** How busy the thread is that fsyncs the writes; empty if the store uses no such thread. */
   default Optional<BusyTime> commitTime() {
     return Optional.empty();
@@ -114,6 +119,11 @@ public interface EventWriter {
     @Override
     public CompletableFuture<Boolean> reopen(String persistenceId) {
       return store.reopen(persistenceId);
+    }
+
+    @Override
+    public CompletableFuture<?> afterBackupHolds() {
+      return store.backups().afterHolds();
     }
 
     @Override

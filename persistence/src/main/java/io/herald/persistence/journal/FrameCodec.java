@@ -8,7 +8,8 @@ import java.util.Optional;
 
 /**
  * Compresses the frames of a {@link CompressedFile} with zstd. The library may be absent or unable
- * to load its native code, so only a nested class refers to it. All buffers must be direct.
+ * to load its native code, so only a nested class refers to it. Buffers must be direct, unless a
+ * method says otherwise.
  */
 final class FrameCodec {
   static final int PLAIN_BYTES_MAX = 256 * 1024;
@@ -54,6 +55,20 @@ final class FrameCodec {
     return isValid;
   }
 
+  /**
+   * Compresses the start of an array into another, from an offset on, and returns the size. Without
+   * the library, it does nothing and returns {@code bytes}.
+   */
+  static int compress(byte[] source, int bytes, byte[] target, int offset) {
+    return FAILURE.isPresent() ? bytes : Library.compress(source, bytes, target, offset);
+  }
+
+  /** Decompresses a frame in a heap buffer, whose original has this size. */
+  static byte[] decompress(ByteBuffer source, int bytes) throws IOException {
+    checkLoaded();
+    return Library.decompress(source, bytes);
+  }
+
   private static void checkLoaded() throws IOException {
     if (FAILURE.isPresent()) {
       throw new IOException(FAILURE.get());
@@ -71,6 +86,23 @@ final class FrameCodec {
 
     static void compress(ByteBuffer source, ByteBuffer target) {
       var unused = Zstd.compress(target, source, LEVEL);
+    }
+
+    static int compress(byte[] source, int bytes, byte[] target, int offset) {
+      return (int)
+          Zstd.compressByteArray(target, offset, target.length - offset, source, 0, bytes, LEVEL);
+    }
+
+    static byte[] decompress(ByteBuffer source, int bytes) throws IOException {
+      var target = new byte[bytes];
+      int offset = source.arrayOffset() + source.position();
+      try {
+        var unused =
+            Zstd.decompressByteArray(target, 0, bytes, source.array(), offset, source.remaining());
+        return target;
+      } catch (ZstdException e) {
+        throw new IOException("cannot decompress a block: " + e.getMessage(), e);
+      }
     }
 
     static boolean decompress(ByteBuffer source, ByteBuffer target) {

@@ -175,6 +175,18 @@ public final class LogBundleReader {
     return events;
   }
 
+  /** Adds the next records to a backup without decoding them. Returns false at the end. */
+  public boolean copyTo(RecordBlocks.Writer target) throws IOException {
+    table = table == null ? readTable() : table;
+    while (records == null && table.hasRemaining()) {
+      openNextPart();
+    }
+    if (records != null) {
+      readChunk(header -> target.addEvent(header, records.body()));
+    }
+    return records != null || table.hasRemaining();
+  }
+
   private ByteBuffer readTable() throws IOException {
     ByteBuffer trailer = readEnd(TRAILER_BYTES);
     int parts = trailer.getInt(0);
@@ -220,6 +232,24 @@ public final class LogBundleReader {
 
   private void readChunk(List<EventEnvelope> events) throws IOException {
     LogRecord.Converter.Decoder decoder = converter.decoder();
+    readChunk(
+        header ->
+            events.add(
+                new EventEnvelope(
+                    Offset.sequence(header.sequenceNr()),
+                    persistenceId,
+                    header.sequenceNr(),
+                    decoder.payload(header, records.body()),
+                    header.timestamp(),
+                    decoder.metadata())));
+  }
+
+  /** Receives the header of the current record. */
+  private interface Sink {
+    void accept(LogRecord.Header header) throws IOException;
+  }
+
+  private void readChunk(Sink sink) throws IOException {
     try {
       for (long bytes = 0; bytes < CHUNK_BYTES; ) {
         LogRecord.Header header = records.next();
@@ -229,14 +259,7 @@ public final class LogBundleReader {
         }
         if (header.sequenceNr() >= fromSequenceNr && !header.isFiller()) {
           bytes += header.recordBytes();
-          events.add(
-              new EventEnvelope(
-                  Offset.sequence(header.sequenceNr()),
-                  persistenceId,
-                  header.sequenceNr(),
-                  decoder.payload(header, records.body()),
-                  header.timestamp(),
-                  decoder.metadata()));
+          sink.accept(header);
         }
         if (header.sequenceNr() >= toSequenceNr) { // stop now: the next record may be damaged
           records = null;

@@ -204,7 +204,7 @@ final class LogCompression {
     }
   }
 
-  private static boolean isWorthIt(long bytes, long compressed) {
+  static boolean isWorthIt(long bytes, long compressed) {
     return compressed <= RATIO_MAX * bytes
         && (compressed - 1) / BLOCK_BYTES < (bytes - 1) / BLOCK_BYTES;
   }

@@ -107,6 +107,12 @@ final class LogReader {
     return new MissingEventsException(log.persistenceId(), nextSequenceNr, to);
   }
 
+  /** The position at which to start reading the file of a view that has the first event. */
+  long startIn(EventLog.View view) throws IOException {
+    locate(view);
+    return position;
+  }
+
   private void locate(EventLog.View view) throws IOException {
     file = view.files().get(view.fileOf(nextSequenceNr));
     missingTo = file.firstSequenceNr() - 1;

@@ -253,6 +253,11 @@ final class LogRecord {
       return serializerId == FILLER;
     }
 
+    /** Combines the timestamp and the checksum. The result is never 0, which means "no event". */
+    long fingerprint() {
+      return timestamp << Integer.SIZE | Integer.toUnsignedLong(bodyChecksum) | Long.MIN_VALUE;
+    }
+
     int bodyBytes() {
       return manifestBytes + writerBytes + adapterBytes + metadataBytes + payloadBytes;
     }

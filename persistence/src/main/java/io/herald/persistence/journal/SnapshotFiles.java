@@ -94,8 +94,7 @@ final class SnapshotFiles {
         buffer.finish();
         file.force();
       }
-      String digits = String.format("%019d", sequenceNr);
-      Path path = directory.resolve(digits + "-" + timestamp + SUFFIX);
+      Path path = path(directory, sequenceNr, timestamp);
       storage.move(temporary, path);
       storage.syncDirectory(directory);
       delete(persistenceId, name -> name.sequenceNr() == sequenceNr && !name.path().equals(path));
@@ -103,6 +102,10 @@ final class SnapshotFiles {
         storage.delete(old.path());
       }
     }
+  }
+
+  static Path path(Path directory, long sequenceNr, long timestamp) {
+    return directory.resolve(String.format("%019d", sequenceNr) + "-" + timestamp + SUFFIX);
   }
 
   /** The snapshots of a persistence ID that match, newest first. */

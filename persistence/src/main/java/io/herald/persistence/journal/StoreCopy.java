@@ -237,24 +237,18 @@ public final class StoreCopy {
   }
 
   /** The fingerprint of an event; 0 if the log has no such event. */
-  private static long fingerprint(EventLog log, long sequenceNr) throws IOException {
+  static long fingerprint(EventLog log, long sequenceNr) throws IOException {
     long[] found = {0};
     var reader = new LogReader(log, sequenceNr, sequenceNr);
     LogReader.Sink sink =
         (header, body) -> {
-          found[0] = fingerprint(header);
+          found[0] = header.fingerprint();
           return false;
         };
     while (reader.read(sink)) {
       // keep reading until the sink receives the event or the range ends
     }
     return found[0];
-  }
-
-  /** Combines an event's timestamp and checksum. The result is never 0, which means "no event". */
-  private static long fingerprint(LogRecord.Header header) {
-    long both = header.timestamp() << Integer.SIZE | Integer.toUnsignedLong(header.bodyChecksum());
-    return both | Long.MIN_VALUE;
   }
 
   private boolean isFull() {
@@ -350,7 +344,7 @@ public final class StoreCopy {
         add(StoreChange.write(new LogRecord.Batch(id, List.of(List.copyOf(write)))));
         write.clear();
         highest = header.sequenceNr();
-        fingerprint = fingerprint(header);
+        fingerprint = header.fingerprint();
       }
       return !isFull();
     }

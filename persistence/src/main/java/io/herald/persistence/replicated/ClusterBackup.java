@@ -1,38 +1,46 @@
 package io.herald.persistence.replicated;
 
-import io.herald.common.file.IoCallable;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.Backup;
+import io.herald.persistence.backup.BackupPart;
+import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.peer.StatusExchange;
 import io.herald.persistence.replicated.replica.LocalReplica;
 import io.herald.persistence.replicated.replica.RemoteBackupPart;
-import io.herald.persistence.replicated.replica.RemoteReplica;
 import io.herald.persistence.replicated.replica.StoredIdentity;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
-/**
- * Takes a backup of all groups, from the replicas on this node and on others. Thread-safe; the
- * caller's thread does the work.
- */
-final class ClusterBackup {
-  private static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+/** Takes points from the replicas on this node and on others. Thread-safe and blocking. */
+final class ClusterBackup implements BackupSource {
+  /** A slow node only makes the capture repeat its steps, so do not wait long for it. */
+  private static final Duration HOLD_WAIT = Duration.ofSeconds(1);
 
+  private final Runnable requireAdmitted;
+  private final GroupMembership members;
+  private final RemoteBackupPart.Source local;
   private final LocalReplicas replicas;
   private final StatusExchange exchange;
   private final StoredIdentity identity;
   private final List<LocalReplica> groups;
   private final RaftLeadership leadership;
 
-  ClusterBackup(GroupMembership members, LocalReplicas replicas, StatusExchange exchange) {
+  ClusterBackup(
+      GroupMembership members,
+      LocalReplicas replicas,
+      StatusExchange exchange,
+      RemoteBackupPart.Source local,
+      Runnable requireAdmitted) {
+    this.requireAdmitted = requireAdmitted;
+    this.members = members;
+    this.local = local;
     this.replicas = replicas;
     this.exchange = exchange;
     this.identity = members.identity();
@@ -40,23 +48,29 @@ final class ClusterBackup {
     this.leadership = members.leadership();
   }
 
-  /** See {@link ReplicationService#backup}. */
-  Backup of(Collection<String> topics) {
-    requireQuorums();
-    IoCallable<List<Backup.Part>> attempt =
-        () -> {
-          requireQuorums();
-          return Backup.checkpoint(parts(List.copyOf(topics)));
-        };
-    Predicate<Exception> isRetryable =
-        failure ->
-            !(failure instanceof FileSystemException
-                || failure instanceof IllegalStateException
-                || replicas.isClosing());
-    return new Backup(() -> RemoteReplica.withRetries(attempt, RETRY_NANOS, isRetryable));
+  @Override
+  public boolean isRetryable(Exception failure) {
+    return !(failure instanceof FileSystemException
+        || failure instanceof IllegalStateException
+        || replicas.isClosing());
   }
 
-  private void requireQuorums() {
+  @Override
+  public void hold(long id, boolean isHeld) {
+    local.hold(id, isHeld);
+    CompletableFuture<Void> told =
+        CompletableFuture.allOf(
+            members.otherNodes().stream()
+                .map(node -> RemoteBackupPart.hold(exchange, node, id, isHeld))
+                .toArray(CompletableFuture<?>[]::new));
+    if (isHeld) {
+      NodeRuntime.current().await(NodeRuntime.current().completeAfter(HOLD_WAIT, told, null));
+    }
+  }
+
+  @Override
+  public void checkIsAvailable() {
+    requireAdmitted.run();
     for (LocalReplica group : groups) {
       Optional<String> problem = leadership.unavailableReason(group.number());
       if (problem.isPresent() && group.group().keys().hasMessages()) {
@@ -69,22 +83,23 @@ final class ClusterBackup {
    * Creates a backup part for each data group. A part reads from the local replica if that replica
    * is complete, and otherwise from the group's leader.
    */
-  List<Backup.Part> parts(List<String> topics) throws IOException {
+  @Override
+  public List<BackupPart> parts(List<String> topics) throws IOException {
+    checkIsAvailable();
     KeySpace keys = identity.map().keys().at(leadership.shards());
-    List<Backup.Part> parts = new ArrayList<>();
+    List<BackupPart> parts = new ArrayList<>();
     for (int number : IntStream.range(0, keys.groups()).filter(KeySpace::hasMessages).toArray()) {
       LocalReplica group = groups.get(number);
+      var scope = new RemoteBackupPart.Scope(number, keys.groups(), topics);
       if (group.isWhole()) {
-        parts.add(group.backupPart(topics, keys.groups()));
+        parts.add(local.part(scope));
       } else {
         Endpoint leader =
             group
                 .leader()
                 .orElseThrow(() -> new IOException("Raft group " + number + " has no leader"))
                 .node();
-        parts.add(
-            new RemoteBackupPart(
-                exchange, leader, new RemoteBackupPart.Scope(number, keys.groups(), topics)));
+        parts.add(new RemoteBackupPart(exchange, leader, scope, id -> keys.groupOf(id) == number));
       }
     }
     return parts;

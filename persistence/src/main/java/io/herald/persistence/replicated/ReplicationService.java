@@ -14,7 +14,8 @@ import io.herald.cluster.runtime.TaskThreads;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.Backup;
+import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.replicated.disk.Detachment;
@@ -49,7 +50,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -200,7 +200,9 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
           new OperatorRequests(
               members, controller, contacts, exchange, reporter::survey, reporter::askSeeds);
       comparison = new ReplicaComparison(settings.self(), groups, comparing);
-      backup = new ClusterBackup(members, replicas, exchange);
+      backup =
+          new ClusterBackup(
+              members, replicas, exchange, backups, ReplicationService.this::requireAdmitted);
       peerTask =
           new PeerTask(
               members, reporter, controller, monitor, links, contacts, startup, raft.peers());
@@ -515,14 +517,13 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   }
 
   /**
-   * Creates a backup of all groups. If a group split, a replica move or an election interrupts the
-   * capture of the files, the capture is retried.
+   * Lets this node take backups of all groups, and serve its replicas to those of other nodes.
    *
-   * @param topics the topics to include; all if empty
-   * @throws IllegalStateException with a message for the operator, if a group is unavailable
+   * @param archive where the evicted segments are
    */
-  public Backup backup(Collection<String> topics) {
-    return components.backup.of(topics);
+  public BackupSource startBackups(EmbeddedStore store, Optional<SegmentArchive> archive) {
+    backups.start(store, archive);
+    return components.backup;
   }
 
   @Override
@@ -558,10 +559,6 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   }
 
   // The following methods let tests skip the wait for a task or a rare event.
-
-  List<Backup.Part> backupParts() throws IOException {
-    return components.backup.parts(List.of());
-  }
 
   void checkDisks() {
     components.syncTask.checkDisks();

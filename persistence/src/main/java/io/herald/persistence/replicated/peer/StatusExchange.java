@@ -104,6 +104,11 @@ public final class StatusExchange {
     return send(node, PeerCalls.Kind.BACKUP, request, Timeouts.RAFT_SLOW_CALL);
   }
 
+  /** Like {@link #backup}, without blocking. */
+  public CompletableFuture<ByteBuffer> backupAsync(Endpoint node, Object request) {
+    return threads.async(() -> backup(node, request));
+  }
+
   /** Sends a {@link Poll}. Completes with empty if the node does not respond within 3 s. */
   public CompletableFuture<Optional<NodeStatus>> ask(
       Endpoint node, String digest, boolean announces) {

@@ -5,7 +5,7 @@ import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.TaskThreads;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
-import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.backup.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.DiskIdentity;
@@ -122,11 +122,11 @@ public final class LocalReplica {
     return machine;
   }
 
-  public LocalBackupPart backupPart(Collection<String> topics, int groups) throws IOException {
+  LocalBackupPart.Replica forBackup(int groups) throws IOException {
     return machine
         .orElseThrow(() -> new IOException("this node has no replica of Raft group " + number))
         .queries()
-        .backupPart(topics, groups);
+        .forBackup(groups);
   }
 
   /** Sets the state machine. Pass null when the group stops running on this node. */

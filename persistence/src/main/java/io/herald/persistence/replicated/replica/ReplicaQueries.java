@@ -3,7 +3,7 @@ package io.herald.persistence.replicated.replica;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.backup.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogChecksum;
 import io.herald.persistence.journal.StoreCopy;
@@ -18,7 +18,6 @@ import io.herald.persistence.replicated.replica.RemoteReplica.Query;
 import io.herald.persistence.replicated.replica.RemoteReplica.Snapshot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -122,30 +121,31 @@ public final class ReplicaQueries {
   }
 
   /**
-   * Backs up this group's committed data for the given topics, or for all topics if none are given.
-   * {@code groups} is the number of Raft groups that the caller knows of. The backup fails if this
-   * group has split since then.
+   * This replica's committed data, for a backup. {@code groups} is the number of Raft groups that
+   * the caller knows of. The backup fails if this group has split since then.
    */
-  LocalBackupPart backupPart(Collection<String> topics, int groups) {
+  LocalBackupPart.Replica forBackup(int groups) {
     long lastCatchUp = checkpoints.catchUpIndex();
-    return new LocalBackupPart(
-        store,
-        isMine.and(LocalBackupPart.ofTopics(topics)),
-        new LocalBackupPart.Replica() {
-          @Override
-          public void catchUp() {
-            NodeRuntime.current()
-                .await(replica.group().readBarrier().thenCompose(done -> applier.applied()));
-          }
+    return new LocalBackupPart.Replica() {
+      @Override
+      public boolean owns(String id) {
+        return isMine.test(id);
+      }
 
-          @Override
-          public void checkIsComplete() throws IOException {
-            replica.checkHasAll(groups);
-            if (checkpoints.catchUpIndex() != lastCatchUp) {
-              throw new IOException("Raft group " + isMine.group() + " had to catch up");
-            }
-          }
-        });
+      @Override
+      public void catchUp() {
+        NodeRuntime.current()
+            .await(replica.group().readBarrier().thenCompose(done -> applier.applied()));
+      }
+
+      @Override
+      public void checkIsComplete() throws IOException {
+        replica.checkHasAll(groups);
+        if (checkpoints.catchUpIndex() != lastCatchUp) {
+          throw new IOException("Raft group " + isMine.group() + " had to catch up");
+        }
+      }
+    };
   }
 
   /**

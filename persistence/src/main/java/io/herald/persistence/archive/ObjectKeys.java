@@ -1,4 +1,4 @@
-package io.herald.broker.archive;
+package io.herald.persistence.archive;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

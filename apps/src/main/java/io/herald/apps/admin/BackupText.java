@@ -1,0 +1,89 @@
+package io.herald.apps.admin;
+
+import io.herald.common.retry.LogLimit;
+import io.herald.persistence.backup.Point;
+import io.herald.persistence.backup.PointSink.Progress;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** The output that the backup, restore and verify commands share. */
+final class BackupText {
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'").withZone(ZoneOffset.UTC);
+
+  private BackupText() {}
+
+  /** A time with milliseconds, so that passing it to {@code --at} selects exactly that point. */
+  static String time(long millis) {
+    return TIME.format(Instant.ofEpochMilli(millis));
+  }
+
+  static String describe(Point point) {
+    return "the %spoint that began at %s and ended at %s"
+        .formatted(
+            point.isFinal() ? "final " : "", time(point.beganMillis()), time(point.endedMillis()));
+  }
+
+  /** Prints progress every few seconds. */
+  static Progress progress(String action, PrintStream err, LongSupplier nanoTime) {
+    return new Progress() {
+      private long printedNanos = nanoTime.getAsLong();
+
+      @Override
+      public void advanced(long bytes, long total) {
+        if (nanoTime.getAsLong() - printedNanos > TimeUnit.SECONDS.toNanos(2)) {
+          printedNanos = nanoTime.getAsLong();
+          err.printf("%s %d of %d MiB%n", action, bytes >> 20, total >> 20);
+        }
+      }
+    };
+  }
+
+  static Progress progress(String action, PrintStream err) {
+    return progress(action, err, System::nanoTime);
+  }
+
+  /** The log of a command that runs unattended. It prints a lasting failure once a minute. */
+  static final class Log {
+    private final PrintStream err;
+    private final LogLimit failures = new LogLimit(Duration.ofMinutes(1));
+    private List<String> damage = List.of();
+    private boolean needsSuccessLine = true;
+
+    Log(PrintStream err) {
+      this.err = err;
+    }
+
+    void print(String line) {
+      err.println(time(System.currentTimeMillis()) + " " + line);
+    }
+
+    void failed(String line) {
+      needsSuccessLine = true;
+      if (failures.allows(System.nanoTime())) {
+        print(line);
+      }
+    }
+
+    /** Prints the line only for the first success, and for the first after a failure. */
+    void succeeded(String line) {
+      if (needsSuccessLine) {
+        print(line);
+        failures.reset();
+      }
+      needsSuccessLine = false;
+    }
+
+    /** Prints the lines that the previous call did not have. */
+    void damaged(List<String> lines) {
+      lines.stream().filter(line -> !damage.contains(line)).forEach(this::print);
+      damage = lines;
+    }
+  }
+}

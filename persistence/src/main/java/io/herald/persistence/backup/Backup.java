@@ -1,0 +1,170 @@
+package io.herald.persistence.backup;
+
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.retry.Backoff;
+import io.herald.persistence.backup.Frames.Type;
+import io.herald.persistence.journal.FileErrors;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
+
+/**
+ * One point as a stream of {@link Frames}, for {@link BackupStream}. Nothing happens until it is
+ * read, and a failure ends it with the reason. If a node fails or a group splits, it continues with
+ * new parts. Another thread may close it.
+ */
+final class Backup extends InputStream {
+  /** How much time may be lost to failed attempts. */
+  private static final Duration RETRY_MAX = Duration.ofMinutes(1);
+
+  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(50), Duration.ofSeconds(2));
+  private static final int REASON_CHARS_MAX = 2000;
+
+  private final Capture capture;
+  private final BackupSource source;
+  private final Supplier<OptionalLong> freeze;
+  private final LongConsumer keep;
+  private Phase phase = Phase.STARTING;
+  private ByteBuffer chunk;
+  private long chunks;
+  private Capture.Cut cut;
+  private boolean isFinal;
+  private int retries;
+  private long lostNanos;
+  private volatile boolean isClosed;
+
+  private enum Phase {
+    STARTING,
+    SENDING_SEALED,
+    SENDING_PINNED,
+    ENDED
+  }
+
+  /** Thrown if something that a point needs has been deleted, so that a new one must be pinned. */
+  static final class OutdatedException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    OutdatedException() {
+      super("retention has deleted an archived segment during the backup");
+    }
+  }
+
+  /**
+   * Creates the stream.
+   *
+   * @param freeze see {@link Backups.Site#completedFreeze}
+   * @param keep receives the point's ID if it is complete, and must then release the capture
+   */
+  Backup(
+      Capture capture,
+      BackupSource source,
+      String site,
+      Supplier<OptionalLong> freeze,
+      LongConsumer keep) {
+    this.capture = capture;
+    this.source = source;
+    this.freeze = freeze;
+    this.keep = keep;
+    ByteBuffer first = Frames.chunk(chunks++, frame(Type.SITE, out -> out.writeUTF(site)));
+    chunk = ByteBuffer.allocate(Long.BYTES + Integer.BYTES + first.remaining());
+    chunk.putLong(Frames.MAGIC).putInt(Frames.VERSION).put(first).flip();
+  }
+
+  private static ByteBuffer frame(Type type, Frames.Content content) {
+    return ByteBuffer.wrap(Frames.frame(type, content));
+  }
+
+  @Override
+  public int read() {
+    var one = new byte[1];
+    return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
+  }
+
+  @Override
+  public synchronized int read(byte[] target, int from, int bytes) {
+    if (!chunk.hasRemaining()) {
+      if (phase == Phase.ENDED) {
+        return -1;
+      }
+      chunk = Frames.chunk(chunks++, nextOrRetry());
+    }
+    int count = Math.min(bytes, chunk.remaining());
+    chunk.get(target, from, count);
+    return count;
+  }
+
+  private ByteBuffer nextOrRetry() {
+    long startNanos = NodeClock.monotonicNanos();
+    try {
+      return next();
+    } catch (IOException | RuntimeException failure) {
+      capture.release();
+      boolean isRetryable = failure instanceof OutdatedException || source.isRetryable(failure);
+      if (!isRetryable || isClosed || lostNanos > RETRY_MAX.toNanos()) {
+        phase = Phase.ENDED;
+        return frame(Type.FAILED, out -> out.writeUTF(describe(failure)));
+      }
+      NodeRuntime.current().pause(BACKOFF.delay(retries++).toNanos());
+      lostNanos += NodeClock.monotonicNanos() - startNanos;
+      phase = Phase.STARTING;
+      return frame(Type.DISCARD, out -> {});
+    }
+  }
+
+  private static String describe(Exception failure) {
+    boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
+    String reason = FileErrors.describe(isWrapped ? failure.getCause() : failure);
+    return reason.substring(0, Math.min(reason.length(), REASON_CHARS_MAX));
+  }
+
+  private ByteBuffer next() throws IOException {
+    if (phase == Phase.STARTING) {
+      long bytes = capture.begin();
+      phase = Phase.SENDING_SEALED;
+      return frame(Type.EXPECT, out -> out.writeLong(bytes));
+    }
+    ByteBuffer page = capture.page();
+    if (page.hasRemaining()) {
+      return page;
+    } else if (phase == Phase.SENDING_PINNED) {
+      return end();
+    }
+    OptionalLong frozen = freeze.get();
+    cut = capture.pin(() -> isClosed);
+    isFinal = frozen.isPresent() && frozen.equals(freeze.get());
+    phase = Phase.SENDING_PINNED;
+    return frame(Type.EXPECT, out -> out.writeLong(cut.bytes()));
+  }
+
+  private ByteBuffer end() {
+    long id = ThreadLocalRandom.current().nextLong();
+    phase = Phase.ENDED;
+    keep.accept(id);
+    return frame(
+        Type.END,
+        out -> {
+          out.writeLong(id);
+          out.writeLong(cut.beganMillis());
+          out.writeLong(cut.endedMillis());
+          out.writeBoolean(isFinal);
+        });
+  }
+
+  @Override
+  public void close() {
+    isClosed = true;
+    synchronized (this) {
+      if (phase != Phase.ENDED) {
+        phase = Phase.ENDED;
+        capture.release();
+      }
+    }
+  }
+}

@@ -1,0 +1,197 @@
+package io.herald.persistence.backup;
+
+import io.herald.common.file.IoCallable;
+import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.ObjectStore;
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.archive.Workers;
+import io.herald.persistence.journal.FileErrors;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * The objects of a {@link Destination}. Requests run in parallel and have a timeout, and their
+ * failures name the object. Thread-safe.
+ */
+final class Bucket implements AutoCloseable {
+  /** The requests that one operation runs at a time, which hides the latency of a remote site. */
+  static final int PARALLEL = 8;
+
+  /** Small objects have a fixed size, because a read must know the size in advance. */
+  private static final int SMALL_BYTES = 256;
+
+  private final ObjectStore store;
+  private final String location;
+  private final int pageObjects;
+  private final Workers workers;
+
+  Bucket(ObjectStore store, String location, int pageObjects, Duration timeout) {
+    this.store = store;
+    this.location = location;
+    this.pageObjects = pageObjects;
+    this.workers = new Workers("herald-backup", 2 * PARALLEL, timeout);
+  }
+
+  String location() {
+    return location;
+  }
+
+  BackupException damaged(String key, String problem) {
+    return new BackupException(
+        BackupException.Kind.DAMAGED, "%s/%s is damaged: %s".formatted(location, key, problem));
+  }
+
+  BackupException missing(String key) {
+    return new BackupException(
+        BackupException.Kind.DAMAGED, "%s/%s is missing".formatted(location, key));
+  }
+
+  private <T> CompletableFuture<T> submit(String verb, String key, IoCallable<T> request) {
+    return workers
+        .submit(request)
+        .exceptionallyCompose(failure -> CompletableFuture.failedFuture(named(verb, key, failure)));
+  }
+
+  private IOException named(String verb, String key, Throwable failure) {
+    if (verb.equals("read") && failure instanceof ArchiveException known) {
+      return known.kind() == ArchiveException.Kind.MISSING
+          ? missing(key)
+          : damaged(key, known.getMessage());
+    }
+    return new IOException(
+        "cannot %s %s/%s: %s".formatted(verb, location, key, FileErrors.describe(failure)),
+        failure);
+  }
+
+  CompletableFuture<?> put(String key, ByteBuffer heap) {
+    int start = heap.arrayOffset() + heap.position();
+    ObjectStore.Content content =
+        () -> new ByteArrayInputStream(heap.array(), start, heap.remaining());
+    return submit(
+        "write",
+        key,
+        () -> {
+          store.put(key, content, ObjectStore.Digest.of(content));
+          return key;
+        });
+  }
+
+  /** Reads a range of an object, without verifying it. */
+  CompletableFuture<byte[]> get(String key, long objectBytes, int from, int bytes) {
+    return submit("read", key, () -> store.get(key, objectBytes, from, bytes));
+  }
+
+  /** Reads a whole object and verifies it. */
+  CompletableFuture<byte[]> getVerified(String key, int bytes, int checksum) {
+    return (bytes == 0 ? CompletableFuture.completedFuture(new byte[0]) : get(key, bytes, 0, bytes))
+        .thenCompose(
+            content ->
+                bytes > 0 && Frames.checksum(ByteBuffer.wrap(content)) == checksum
+                    ? CompletableFuture.completedFuture(content)
+                    : CompletableFuture.failedFuture(wrongChecksum(key)));
+  }
+
+  BackupException wrongChecksum(String key) {
+    return damaged(key, "it does not match its checksum");
+  }
+
+  void putSmall(String key, Frames.Content content) throws IOException {
+    ByteBuffer object = ByteBuffer.allocate(SMALL_BYTES);
+    object.putInt(0).putInt(Frames.VERSION).put(Frames.encode(content)).clear();
+    object.putInt(0, Frames.checksum(object.slice(Integer.BYTES, SMALL_BYTES - Integer.BYTES)));
+    var unused = Workers.await(put(key, object));
+  }
+
+  /** The content that {@link #putSmall} has stored; empty if there is no such object. */
+  Optional<DataInputStream> getSmall(String key) throws IOException {
+    IoCallable<Optional<byte[]>> request =
+        () -> {
+          try {
+            return Optional.of(store.get(key, SMALL_BYTES, 0, SMALL_BYTES));
+          } catch (ArchiveException failure) {
+            if (failure.kind() != ArchiveException.Kind.MISSING) {
+              throw failure;
+            }
+            return Optional.empty();
+          }
+        };
+    Optional<byte[]> found = Workers.await(submit("read", key, request));
+    if (found.isEmpty()) {
+      return Optional.empty();
+    }
+    ByteBuffer object = ByteBuffer.wrap(found.get());
+    if (object.getInt() != Frames.checksum(object)) {
+      throw wrongChecksum(key);
+    } else if (object.getInt() != Frames.VERSION) {
+      throw new IOException(location + " was written by another release of Herald");
+    }
+    return Optional.of(
+        new DataInputStream(
+            new ByteArrayInputStream(found.get(), object.position(), object.remaining())));
+  }
+
+  /** Lists the objects under a prefix that ends with a slash. */
+  List<Listed> list(String prefix) throws IOException {
+    List<Listed> all = new ArrayList<>();
+    Optional<String> next = Optional.empty();
+    do {
+      Optional<String> token = next;
+      ObjectStore.Page page =
+          Workers.await(submit("list", prefix, () -> store.list(prefix, token, pageObjects)));
+      all.addAll(page.objects());
+      next = page.next();
+    } while (next.isPresent());
+    return all;
+  }
+
+  void deleteAll(Collection<String> keys) throws IOException {
+    inOrder(
+        keys,
+        key ->
+            submit(
+                "delete",
+                key,
+                () -> {
+                  store.delete(key);
+                  return key;
+                }),
+        (key, deleted) -> {});
+  }
+
+  interface Request<T, R> {
+    CompletableFuture<R> start(T item);
+  }
+
+  interface Response<T, R> {
+    void accept(T item, R result) throws IOException;
+  }
+
+  /** Sends a request for each item, several at a time, and handles the results in order. */
+  static <T, R> void inOrder(Collection<T> items, Request<T, R> request, Response<T, R> response)
+      throws IOException {
+    Queue<T> unsent = new ArrayDeque<>(items);
+    Queue<CompletableFuture<R>> running = new ArrayDeque<>();
+    for (T item : items) {
+      while (running.size() < PARALLEL && !unsent.isEmpty()) {
+        running.add(request.start(unsent.remove()));
+      }
+      response.accept(item, Workers.await(running.remove()));
+    }
+  }
+
+  @Override
+  public void close() {
+    workers.close();
+    store.close();
+  }
+}

@@ -1,0 +1,215 @@
+package io.herald.persistence.backup;
+
+import io.herald.config.ArchiveSettings;
+import io.herald.persistence.archive.ObjectStore;
+import io.herald.persistence.archive.OfflineArchive;
+import io.herald.persistence.backup.BackupException.Kind;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * The points of one site in a directory or an S3 bucket. Thread-safe and blocking; every
+ * IOException has a message for the operator.
+ *
+ * <pre>
+ * state/head          see {@link Head}
+ * state/superseded    exists once a standby has been promoted; has the point that it uses
+ * points/N/KEY        the {@link Index} of a point, written after its data; see {@link PointKey}
+ * data/N/KEY          the blocks of pieces; see {@link DataKey}
+ * </pre>
+ */
+public final class Destination implements AutoCloseable {
+  /** The most points in a chain, so that two directories of points contain all of it. */
+  static final int CHAIN_MAX = 1000;
+
+  static final String HEAD = "state/head";
+  private static final String SUPERSEDED = "state/superseded";
+  private static final int S3_PAGE_OBJECTS = 1000;
+
+  private final Bucket bucket;
+
+  /** Uses any object store. {@code location} is for messages. */
+  public Destination(ObjectStore store, String location, Duration timeout) {
+    this(new Bucket(store, location, S3_PAGE_OBJECTS, timeout));
+  }
+
+  private Destination(Bucket bucket) {
+    this.bucket = bucket;
+  }
+
+  /** Opens a destination without contacting it. */
+  public static Destination open(ArchiveSettings where) {
+    // Each page of a directory lists that directory again.
+    int pageObjects = where.directory().isPresent() ? Integer.MAX_VALUE : S3_PAGE_OBJECTS;
+    return new Destination(
+        new Bucket(
+            OfflineArchive.open(where), where.location(), pageObjects, OfflineArchive.timeout()));
+  }
+
+  Bucket bucket() {
+    return bucket;
+  }
+
+  public String location() {
+    return bucket.location();
+  }
+
+  /** Empty if the destination has never been used. */
+  Optional<Head> head() throws IOException {
+    Optional<DataInputStream> stored = bucket.getSmall(HEAD);
+    if (stored.isEmpty() && !bucket.list(PointKey.PREFIX).isEmpty()) {
+      stored = bucket.getSmall(HEAD); // a follower may just have started
+      if (stored.isEmpty()) {
+        throw bucket.missing(HEAD);
+      }
+    }
+    return stored.isEmpty() ? Optional.empty() : Optional.of(Head.read(stored.get()));
+  }
+
+  void write(Head head) throws IOException {
+    bucket.putSmall(HEAD, head::write);
+  }
+
+  /** The site ID that the destination belongs to; empty if it has never been used. */
+  public Optional<String> site() throws IOException {
+    return head().map(Head::site);
+  }
+
+  /** The points that have not expired, oldest first. */
+  public List<PointKey> points() throws IOException {
+    List<PointKey> all = list(PointKey.PREFIX);
+    long first = head().map(Head::first).orElse(0L); // read last, in case points are expiring
+    return all.stream().filter(point -> point.number() >= first).toList();
+  }
+
+  List<PointKey> list(String prefix) throws IOException {
+    return bucket.list(prefix).stream()
+        .flatMap(object -> PointKey.parse(object.key(), object.bytes()).stream())
+        .sorted(Comparator.comparingLong(PointKey::number).thenComparing(PointKey::endedMillis))
+        .toList();
+  }
+
+  private List<PointKey> listAround(long number) throws IOException {
+    return list(PointKey.directory(PointKey.PREFIX, number));
+  }
+
+  /** The newest point; empty if there is none yet. */
+  public Optional<PointKey> newest() throws IOException {
+    long last = head().map(Head::last).orElse(0L);
+    List<PointKey> recent = new ArrayList<>(listAround(last));
+    if ((last + 1) % CHAIN_MAX == 0) { // the head can be one point behind
+      recent.addAll(listAround(last + 1));
+    }
+    Optional<PointKey> newest = recent.stream().reduce((older, newer) -> newer);
+    if (newest.map(PointKey::number).orElse(0L) < last) {
+      throw missingIndex(last);
+    }
+    return newest;
+  }
+
+  /**
+   * Whether there is a later point. This is cheaper than {@link #newest}, but can lag behind it.
+   */
+  public boolean hasPointAfter(long number) throws IOException {
+    return head().map(Head::last).orElse(0L) > number;
+  }
+
+  BackupException missingIndex(long number) {
+    return bucket.missing(PointKey.start(PointKey.PREFIX, number) + "*");
+  }
+
+  BackupException noPoint() {
+    return new BackupException(Kind.NO_POINT, location() + " has no complete backup point");
+  }
+
+  /**
+   * The newest point, or the newest that ended by a time. The latter also works if the head is
+   * damaged.
+   */
+  public PointKey select(Optional<Instant> at) throws IOException {
+    if (at.isEmpty()) {
+      return newest().orElseThrow(this::noPoint);
+    }
+    List<PointKey> all;
+    try {
+      all = points();
+    } catch (BackupException damagedHead) {
+      all = list(PointKey.PREFIX);
+    }
+    Instant oldest =
+        Instant.ofEpochMilli(all.stream().findFirst().orElseThrow(this::noPoint).endedMillis());
+    return all.stream()
+        .filter(point -> !Instant.ofEpochMilli(point.endedMillis()).isAfter(at.get()))
+        .reduce((older, newer) -> newer)
+        .orElseThrow(
+            () ->
+                new BackupException(
+                    Kind.NO_POINT,
+                    "no point ended by %s; the oldest ended at %s".formatted(at.get(), oldest)));
+  }
+
+  /** The point that a standby has been promoted with; empty if none has. */
+  public Optional<PointKey> promoted() throws IOException {
+    Optional<DataInputStream> stored = bucket.getSmall(SUPERSEDED);
+    if (stored.isEmpty()) {
+      return Optional.empty();
+    }
+    long number = stored.get().readLong();
+    long id = stored.get().readLong();
+    return Optional.of(
+        listAround(number).stream()
+            .filter(point -> point.id() == id)
+            .findAny()
+            .orElseThrow(() -> missingIndex(number)));
+  }
+
+  /**
+   * Marks the site as superseded, which makes its follower freeze it. Returns the point for the
+   * standby, which is the same for every call.
+   */
+  public PointKey promote() throws IOException {
+    if (promoted().isEmpty()) {
+      PointKey newest = select(Optional.empty());
+      bucket.putSmall(
+          SUPERSEDED,
+          out -> {
+            out.writeLong(newest.number());
+            out.writeLong(newest.id());
+          });
+    }
+    return promoted().orElseThrow(() -> bucket.missing(SUPERSEDED));
+  }
+
+  /**
+   * The points whose indexes make up that of {@code point}, oldest first.
+   *
+   * @param known the ID of a point at which to stop, without including it; 0 for none
+   */
+  List<PointKey> chain(PointKey point, long known) throws IOException {
+    Map<Long, PointKey> listed = new HashMap<>();
+    List<PointKey> chain = new ArrayList<>(List.of(point));
+    for (PointKey at = point; !at.startsChain() && at.parent() != known; chain.add(at)) {
+      long before = at.number() - 1;
+      if (!listed.containsKey(at.parent())) {
+        listAround(before).forEach(each -> listed.put(each.id(), each));
+      }
+      at = Optional.ofNullable(listed.get(at.parent())).orElseThrow(() -> missingIndex(before));
+    }
+    Collections.reverse(chain);
+    return chain;
+  }
+
+  @Override
+  public void close() {
+    bucket.close();
+  }
+}

@@ -1,0 +1,99 @@
+package io.herald.persistence.backup;
+
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.zip.CRC32C;
+
+/**
+ * The layout of a backup stream, which is also that of a backup file.
+ *
+ * <pre>
+ * stream:  magic 8 "HERALDBK" | version 4 | chunk ...
+ * chunk:   size 4 | CRC32C of the size and the chunk's number 4 | frames | CRC32C of the frames 4
+ * frame:   {@link Type} 1 | its content
+ * </pre>
+ */
+final class Frames {
+  static final long MAGIC = 0x48455241_4C44424BL;
+  static final int VERSION = 1;
+
+  /** The size of the last chunk, which has only the {@link Type#END} frame. */
+  static final int END_CHUNK_BYTES = 12 + 1 + 3 * Long.BYTES + 1;
+
+  private Frames() {}
+
+  /** The kinds of frame, stored as their position in this list. Text is in modified UTF-8. */
+  enum Type {
+    /** The first frame: the site ID. */
+    SITE,
+    /** About this many more bytes of records will follow (8 bytes). */
+    EXPECT,
+    /** A size (4 bytes), and that many bytes of the next piece's blocks. */
+    BLOCKS,
+    /** The {@link Piece} that the blocks since the previous one belong to. */
+    PIECE,
+    /** Discards those blocks instead, because the node has had to start over. */
+    DISCARD,
+    /** The persistence ID of a log that no longer exists. */
+    DELETED,
+    /** The ID, the two times (8 bytes each) and the final flag of the {@link Point}. */
+    END,
+    /** The reason why the stream ends without a point. */
+    FAILED;
+
+    static Type read(DataInputStream in) throws IOException {
+      int number = in.readUnsignedByte();
+      if (number >= values().length) {
+        throw new IOException("the backup was written by a later release of Herald");
+      }
+      return values()[number];
+    }
+  }
+
+  interface Content {
+    void writeTo(DataOutputStream out) throws IOException;
+  }
+
+  static byte[] encode(Content content) {
+    var bytes = new ByteArrayOutputStream();
+    try {
+      content.writeTo(new DataOutputStream(bytes));
+    } catch (IOException impossible) {
+      throw new UncheckedIOException(impossible);
+    }
+    return bytes.toByteArray();
+  }
+
+  @SuppressWarnings("EnumOrdinal") // frozen-formats.txt fixes the order
+  static byte[] frame(Type type, Content content) {
+    return encode(
+        out -> {
+          out.writeByte(type.ordinal());
+          content.writeTo(out);
+        });
+  }
+
+  static ByteBuffer chunk(long number, ByteBuffer frames) {
+    return ByteBuffer.allocate(12 + frames.remaining())
+        .putInt(frames.remaining())
+        .putInt(headerChecksum(frames.remaining(), number))
+        .put(frames.duplicate())
+        .putInt(checksum(frames))
+        .flip();
+  }
+
+  static int headerChecksum(int size, long number) {
+    return checksum(ByteBuffer.allocate(12).putInt(size).putLong(number).flip());
+  }
+
+  /** The CRC32C of a buffer's remaining bytes, without consuming them. */
+  static int checksum(ByteBuffer bytes) {
+    var crc = new CRC32C();
+    crc.update(bytes.duplicate());
+    return (int) crc.getValue();
+  }
+}

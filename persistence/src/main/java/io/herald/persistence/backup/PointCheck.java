@@ -1,0 +1,212 @@
+package io.herald.persistence.backup;
+
+import io.herald.persistence.journal.RecordBlocks;
+import io.herald.persistence.journal.RecordFollower.Stored;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Segment;
+import io.herald.persistence.topic.TopicState;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+
+/** Checks a backup without restoring it. Blocking. */
+public final class PointCheck implements PointSink {
+  private final boolean readsMessages;
+  private final Map<String, ManifestState> manifests = new TreeMap<>();
+  private final Map<String, TopicState> topics = new TreeMap<>();
+  private final Set<String> withRecords = new HashSet<>();
+  private final Map<String, String> damage = new TreeMap<>();
+
+  /**
+   * What a check or a restore has found.
+   *
+   * @param topics the names of the point's topics
+   * @param damage one line for each problem
+   */
+  public record Result(Point point, List<String> topics, List<String> damage) {}
+
+  PointCheck(boolean readsMessages) {
+    this.readsMessages = readsMessages;
+  }
+
+  /**
+   * Reads a backup file to its end.
+   *
+   * @param readsMessages whether to verify each record too, and not just the stream's checksums
+   * @throws IOException if it is not a complete and intact stream
+   */
+  public static Result of(BackupStream backup, boolean readsMessages, Progress progress)
+      throws IOException {
+    var check = new PointCheck(readsMessages);
+    return check.result(backup.read(check, progress));
+  }
+
+  /**
+   * Verifies every index and every object that a point uses, and each record of the newest point.
+   *
+   * @throws BackupException if the list of points or the newest point is damaged
+   */
+  public static Result of(Destination destination, Progress progress) throws IOException {
+    var unused = destination.promoted();
+    PointKey newest = destination.select(Optional.empty());
+    var reader = new PointReader(destination);
+    Set<DataKey> objects = objectsOfAllPoints(destination, reader, newest);
+    reader.moveTo(newest);
+    var check = new PointCheck(true);
+    long total = objects.stream().mapToLong(DataKey::bytes).sum();
+    Progress ofAll = (bytes, ofNewest) -> progress.advanced(bytes, total);
+    objects.removeAll(reader.read(reader.index().entries().toList(), check, ofAll));
+    Result result = check.result(reader.point());
+    List<String> damage = new ArrayList<>(result.damage());
+    long[] left = {objects.stream().mapToLong(DataKey::bytes).sum()};
+    Bucket.inOrder(
+        objects,
+        object -> problem(destination.bucket(), object),
+        (object, problem) -> {
+          damage.addAll(problem);
+          left[0] -= object.bytes();
+          progress.advanced(total - left[0], total);
+        });
+    return new Result(result.point(), result.topics(), damage);
+  }
+
+  private static Set<DataKey> objectsOfAllPoints(
+      Destination destination, PointReader reader, PointKey newest) throws IOException {
+    long expected = destination.head().orElseThrow(destination::noPoint).first();
+    Set<DataKey> objects = new TreeSet<>();
+    Runnable collect = () -> objects.addAll(reader.index().lastObjects());
+    List<PointKey> run = new ArrayList<>(); // each continues the one before it
+    for (PointKey point : destination.points()) {
+      if (point.number() > newest.number()) {
+        break;
+      } else if (point.number() > expected) {
+        throw destination.missingIndex(expected);
+      }
+      expected = point.number() + 1;
+      boolean continues = !run.isEmpty() && run.get(run.size() - 1).id() == point.parent();
+      run.addAll(continues ? List.of(point) : destination.chain(point, 0));
+    }
+    reader.apply(run, collect);
+    return objects;
+  }
+
+  private static CompletableFuture<List<String>> problem(Bucket bucket, DataKey object) {
+    return bucket
+        .getVerified(object.key(), object.bytes(), object.checksum())
+        .thenApply(intact -> List.<String>of())
+        .exceptionallyCompose(
+            failure ->
+                failure.getCause() instanceof BackupException damaged
+                    ? CompletableFuture.completedFuture(List.of(damaged.getMessage()))
+                    : CompletableFuture.failedFuture(failure));
+  }
+
+  @Override
+  public void piece(Piece piece, ByteBuffer blocks) throws IOException {
+    String id = piece.id();
+    if (piece.after() == 0) {
+      deleted(id);
+    }
+    if (piece.isDamaged()) {
+      damage.putIfAbsent(id, piece.damage());
+    }
+    if (blocks.hasRemaining()) {
+      withRecords.add(id);
+    }
+    boolean isState = LogKind.MANIFEST.has(id) || LogKind.TOPIC.has(id);
+    if (isState || readsMessages) {
+      replay(id, records(piece, blocks, isState));
+    }
+  }
+
+  /** Verifies the records of a piece, and returns those that a replay needs, if any. */
+  private static List<Stored> records(Piece piece, ByteBuffer blocks, boolean isState)
+      throws IOException {
+    List<Stored> needed = new ArrayList<>();
+    var reader = new RecordBlocks.Reader(blocks);
+    long covered = 0;
+    while (reader.next()) {
+      if (isState && reader.sequenceNr() > covered) {
+        needed.add(reader.stored());
+        covered = reader.sequenceNr();
+      }
+    }
+    return needed;
+  }
+
+  /** Applies the next snapshot and events of a log, if it is a manifest or a topic. */
+  void replay(String id, List<Stored> records) throws IOException {
+    try {
+      if (LogKind.MANIFEST.has(id)) {
+        manifests.put(
+            id, StoredState.manifest(manifests.getOrDefault(id, ManifestState.EMPTY), records));
+      } else if (LogKind.TOPIC.has(id)) {
+        topics.put(id, StoredState.topic(topics.getOrDefault(id, TopicState.NONE), records));
+      }
+    } catch (RuntimeException inconsistent) {
+      damage.putIfAbsent(id, "its events cannot be replayed: " + inconsistent);
+    }
+  }
+
+  @Override
+  public void deleted(String id) {
+    manifests.remove(id);
+    topics.remove(id);
+    withRecords.remove(id);
+    damage.remove(id);
+  }
+
+  /** Adds what is known without the pieces. */
+  void add(Set<String> logsWithRecords, Map<String, String> moreDamage) {
+    withRecords.addAll(logsWithRecords);
+    damage.putAll(moreDamage);
+  }
+
+  Map<String, ManifestState> manifests() {
+    return new HashMap<>(manifests);
+  }
+
+  Result result(Point point) {
+    Map<String, String> all = new TreeMap<>(damage);
+    manifests.forEach(
+        (id, manifest) -> {
+          PartitionId partition = PartitionId.of(id);
+          for (Segment segment : isLive(partition) ? manifest.segments() : List.<Segment>of()) {
+            String log = partition.segmentPersistenceId(segment.number());
+            if (segment.bytes() > 0 && segment.readableCount() > 0 && !withRecords.contains(log)) {
+              all.putIfAbsent(log, "its manifest lists it, but it is missing");
+            }
+          }
+        });
+    List<String> names =
+        topics.keySet().stream()
+            .filter(id -> topics.get(id).isLive())
+            .map(LogKind::topicOf)
+            .toList();
+    return new Result(point, names, lines(all));
+  }
+
+  /** Describes what a node could not read, given by persistence ID. */
+  public static List<String> lines(Map<String, String> damage) {
+    return damage.entrySet().stream()
+        .map(each -> "damage in %s: %s".formatted(each.getKey(), each.getValue()))
+        .toList();
+  }
+
+  /** A topic that was being deleted may have lost some of its segments already. */
+  private boolean isLive(PartitionId partition) {
+    TopicState topic =
+        topics.getOrDefault(TopicState.persistenceId(partition.topic()), TopicState.NONE);
+    return topic.isLive() && topic.incarnation() == partition.incarnation();
+  }
+}

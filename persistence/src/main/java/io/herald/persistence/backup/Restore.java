@@ -1,0 +1,214 @@
+package io.herald.persistence.backup;
+
+import io.herald.persistence.RecordSerializer;
+import io.herald.persistence.backup.Index.Entry;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.journal.RecordFollower.Stored;
+import io.herald.persistence.journal.RestoredStore;
+import io.herald.persistence.partition.ArchivedCopy;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.Segment;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Creates a data directory from a backup file, or brings one to a point of a {@link Destination} by
+ * fetching only what it lacks. No node can start on it until it is complete. Blocking and not
+ * thread-safe; every IOException has a message for the operator.
+ */
+public final class Restore implements AutoCloseable {
+  private final RestoredStore store;
+  private final Set<String> topics;
+  private final Map<String, Piece> applied = new HashMap<>(); // the last piece of each log
+  private final Map<String, String> damage = new TreeMap<>();
+  private final PointSink sink = new Writer();
+  private PointReader reader; // null for a file
+  private Point point; // null unless the directory is exactly at a point
+
+  private Restore(RestoredStore store, Set<String> topics) {
+    this.store = store;
+    this.topics = topics;
+  }
+
+  /**
+   * Restores a backup file. On failure, the directory is left empty. If the process is killed, the
+   * restore can be repeated.
+   *
+   * @param directory created if it does not exist
+   * @param topics empty for all
+   */
+  public static PointCheck.Result run(
+      InputStream backup, Path directory, Set<String> topics, Progress progress)
+      throws IOException {
+    try (var restore = new Restore(RestoredStore.open(directory, Optional.empty()), topics)) {
+      try {
+        for (String id : restore.store.ids()) {
+          restore.store.delete(id);
+        }
+        restore.point = new BackupStream(backup).read(restore.sink, progress);
+        return restore.complete();
+      } catch (IOException | RuntimeException failure) {
+        restore.store.erase();
+        throw failure;
+      }
+    }
+  }
+
+  /**
+   * Starts or resumes a restore from a destination.
+   *
+   * @param updates whether to accept a complete restore of that site that no node has used
+   * @throws io.herald.persistence.journal.DataDirectoryException if another process is using the
+   *     directory
+   */
+  public static Restore open(
+      Destination destination, Path directory, Set<String> topics, boolean updates)
+      throws IOException {
+    Optional<String> updatable =
+        updates ? destination.site().map(Point::namePrefix) : Optional.empty();
+    var restore = new Restore(RestoredStore.open(directory, updatable), topics);
+    restore.reader = new PointReader(destination);
+    return restore;
+  }
+
+  private boolean isWanted(String id) {
+    return topics.isEmpty() || topics.contains(LogKind.topicOf(id));
+  }
+
+  /** The point that the directory is at; empty before the first one, or after a failure. */
+  public Optional<Point> point() {
+    return Optional.ofNullable(point);
+  }
+
+  /** Brings the directory to a point. After a failure, it can be called again. */
+  public void moveTo(PointKey target, Progress progress) throws IOException {
+    reader.moveTo(target);
+    point = null;
+    Map<String, List<Entry>> logs = reader.index().logs();
+    for (String id : store.ids()) {
+      if (!logs.containsKey(id) || !isWanted(id)) {
+        sink.deleted(id);
+      }
+    }
+    applied.keySet().retainAll(logs.keySet());
+    List<Entry> lacking = new ArrayList<>();
+    logs.forEach((id, entries) -> lacking.addAll(isWanted(id) ? lacking(id, entries) : List.of()));
+    var unused = reader.read(lacking, sink, progress);
+    store.sync();
+    damage.clear();
+    damage.putAll(reader.index().damage());
+    damage.keySet().removeIf(id -> !isWanted(id));
+    point = reader.point();
+  }
+
+  /** The entries after the last one that the directory ends with; all if there is none. */
+  private List<Entry> lacking(String id, List<Entry> entries) {
+    if (entries.get(entries.size() - 1).piece().equals(applied.get(id))) {
+      return List.of();
+    }
+    // A repaired log has the same end as the damaged one, so only the piece tells them apart.
+    boolean wasDamaged = damage.containsKey(id);
+    for (int count = entries.size(); count > 0 && !wasDamaged; count--) {
+      Position end = entries.get(count - 1).piece().end();
+      if (store.endsWith(id, end.highest(), end.fingerprint())
+          && (count == entries.size() || store.canAppend(id))) {
+        return entries.subList(count, entries.size());
+      }
+    }
+    return entries;
+  }
+
+  /** Lets a node start on the directory, which must be at a point. */
+  public PointCheck.Result complete() throws IOException {
+    var check = new PointCheck(false);
+    check.add(store.ids(), damage);
+    for (String id : store.ids()) {
+      if (LogKind.MANIFEST.has(id) || LogKind.TOPIC.has(id)) {
+        check.replay(id, store.read(id));
+      }
+    }
+    Set<String> restored = store.ids();
+    for (var manifest : check.manifests().entrySet()) {
+      leaveArchive(manifest.getKey(), manifest.getValue(), restored);
+    }
+    store.complete(point.name());
+    return check.result(point);
+  }
+
+  /**
+   * Records that the segments are local, because the original site may delete its archived objects.
+   * One that the backup lacks keeps referring to its object, which may still exist.
+   */
+  private void leaveArchive(String id, ManifestState manifest, Set<String> restored)
+      throws IOException {
+    for (Segment segment : manifest.segments()) {
+      String log = PartitionId.of(id).segmentPersistenceId(segment.number());
+      if (segment.isArchived() && restored.contains(log) && !damage.containsKey(log)) {
+        var local = new ArchivedCopy(0, 0, 0, false, 0, segment.archived().loss());
+        var event =
+            new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), local);
+        RecordSerializer serializer = StoredState.SERIALIZER;
+        ByteBuffer payload = ByteBuffer.wrap(serializer.toBinary(event));
+        store.append(id, serializer.identifier(), new Stored(serializer.manifest(event), payload));
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    store.close();
+  }
+
+  private final class Writer implements PointSink {
+    @Override
+    public void piece(Piece piece, ByteBuffer blocks) throws IOException {
+      String id = piece.id();
+      if (LogKind.of(id).isEmpty()) {
+        throw new IOException("the backup has a log that this release does not know: " + id);
+      } else if (!isWanted(id)) {
+        return;
+      }
+      applied.remove(id);
+      try {
+        write(piece, blocks);
+      } catch (IOException failure) {
+        store.delete(id); // so that the next attempt does not continue a partial write
+        throw failure;
+      }
+      if (piece.isDamaged()) {
+        damage.putIfAbsent(id, piece.damage());
+      }
+      applied.put(id, piece);
+    }
+
+    private void write(Piece piece, ByteBuffer blocks) throws IOException {
+      if (piece.after() == 0) {
+        damage.remove(piece.id());
+        store.replace(piece.id(), piece.deletedTo(), piece.hasSnapshot(), blocks);
+      } else {
+        store.append(piece.id(), blocks);
+      }
+      if (piece.isCompressible()) {
+        store.compress(piece.id());
+      }
+    }
+
+    @Override
+    public void deleted(String id) throws IOException {
+      applied.remove(id);
+      damage.remove(id);
+      store.delete(id);
+    }
+  }
+}
